@@ -15,7 +15,7 @@ class LeaseTableMadeTest {
     private static final long SECOND = 1_000_000_000L;
     private static final LeaseTableConfig CONFIG =
             new LeaseTableConfig(
-                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 2, 100);
+                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 2, 3);
     private static final SessionId A = new SessionId(1);
     private static final SessionId B = new SessionId(2);
 
@@ -55,6 +55,23 @@ class LeaseTableMadeTest {
         assertEquals(List.of(), recalled);
         assertEquals(LeaseMode.WRITE, made(A, 12));
         assertEquals(List.of(new InodeId(10)), recalled);
+    }
+
+    /** However many mounts there are, their leases fit into the server's memory. */
+    @Test
+    void theBoundForAllRecallsFromTheSessionWithTheMost() {
+        table.onOpen(A, SECOND);
+        table.onOpen(B, SECOND);
+        assertEquals(LeaseMode.WRITE, made(B, 10));
+        assertEquals(LeaseMode.WRITE, made(A, 11));
+        assertEquals(LeaseMode.WRITE, made(A, 12));
+        table.onTick(SECOND, out);
+        assertEquals(List.of(), recalled);
+        assertEquals(LeaseMode.WRITE, made(B, 13));
+        table.onTick(SECOND, out);
+        assertEquals(List.of(new InodeId(10)), recalled);
+        table.onTick(SECOND, out);
+        assertEquals(1, recalled.size());
     }
 
     @Test

@@ -23,7 +23,7 @@ class LeaseTableTest {
     private static final long SECOND = 1_000_000_000L;
     private static final LeaseTableConfig CONFIG =
             new LeaseTableConfig(
-                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 4, 6);
+                    30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 4, 100);
     private static final SessionId A = new SessionId(1);
     private static final SessionId B = new SessionId(2);
     private static final SessionId C = new SessionId(3);
@@ -92,26 +92,6 @@ class LeaseTableTest {
 
     private void assertEffects(String... effects) {
         assertEquals(Arrays.asList(effects), out.take());
-    }
-
-    /** However many mounts there are, their leases fit into the server's memory. */
-    @Test
-    void beyondTheLimitOfAllTheSessionWithTheMostReturnsItsOldest() {
-        open(A, B, C);
-        for (int i = 1; i <= 4; i++) {
-            ask(A, LeaseNeed.read(new InodeId(i)));
-        }
-        ask(B, LeaseNeed.read(new InodeId(5)));
-        ask(C, LeaseNeed.read(new InodeId(6)));
-        var _ = out.take();
-        table.onTick(now, out);
-        assertEffects();
-        ask(B, LeaseNeed.read(new InodeId(7)));
-        var _ = out.take();
-        table.onTick(now, out);
-        assertEffects("recall s1 i1 keep NONE");
-        table.onTick(now, out);
-        assertEffects();
     }
 
     @Nested

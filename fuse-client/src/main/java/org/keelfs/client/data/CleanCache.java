@@ -93,7 +93,7 @@ final class CleanCache {
 
     /** Returns the number of blocks that are left. */
     private synchronized int forgetDropped() {
-        clock.removeIf(block -> block.dropped);
+        clock.removeIf(PageBlock::isDropped);
         return clock.size();
     }
 

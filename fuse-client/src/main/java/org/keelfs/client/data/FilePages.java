@@ -460,7 +460,7 @@ final class FilePages {
         }
         if (block.isEmpty()) {
             blocks.remove(block.number, block);
-            block.dropped = true;
+            block.drop();
             lastBlock = null;
         }
     }

@@ -23,6 +23,8 @@ final class PageBlock {
 
     private static final int FRAMES_AT_FIRST = 4;
 
+    private static final int[] DROPPED = new int[0];
+
     final FilePages file;
 
     /** Place of its first sector, divided by 64. */
@@ -36,9 +38,6 @@ final class PageBlock {
 
     /** Whether {@link CleanCache} has the block. */
     boolean queued;
-
-    /** Whether the file has dropped the block, for ever. Read without the lock. */
-    volatile boolean dropped;
 
     /**
      * Whether the block was used since the clock's last visit. A race only causes an early
@@ -64,6 +63,16 @@ final class PageBlock {
         }
         frames[index] = frame;
         present |= 1L << index;
+    }
+
+    /** The file never uses this block again. */
+    void drop() {
+        frames = DROPPED;
+    }
+
+    /** Needs no lock: {@link CleanCache} asks again when it missed the change. */
+    boolean isDropped() {
+        return frames.length == 0;
     }
 
     boolean isEmpty() {
