@@ -347,6 +347,9 @@ public final class LeaseTable {
 
     /** Time of the next {@link #onTick}; {@link Long#MAX_VALUE}: none is needed. */
     public long nextDeadlineNs() {
+        if (queues.leaseCount() > config.leasesMax()) {
+            return Long.MIN_VALUE;
+        }
         long next = Long.MAX_VALUE;
         for (LeaseSession s : sessions.values()) {
             if (!s.evicting) {

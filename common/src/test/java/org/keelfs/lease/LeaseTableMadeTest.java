@@ -3,6 +3,7 @@ package org.keelfs.lease;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
@@ -67,9 +68,12 @@ class LeaseTableMadeTest {
         assertEquals(LeaseMode.WRITE, made(A, 12));
         table.onTick(SECOND, out);
         assertEquals(List.of(), recalled);
-        assertEquals(LeaseMode.WRITE, made(B, 13));
+        var third = new SessionId(3);
+        table.onOpen(third, SECOND);
+        assertEquals(LeaseMode.WRITE, made(third, 13));
+        assertTrue(table.nextDeadlineNs() <= SECOND, "the driver must tick");
         table.onTick(SECOND, out);
-        assertEquals(List.of(new InodeId(10)), recalled);
+        assertEquals(List.of(new InodeId(11)), recalled);
         table.onTick(SECOND, out);
         assertEquals(1, recalled.size());
     }
