@@ -90,7 +90,7 @@ final class Adoption {
         }
         call.beforeWait();
         try {
-            directories.own(directory);
+            directories.own(call, directory);
         } catch (FsException e) {
             // The change itself fails too, or does not need the lease.
             LOG.debug("{} is not taken over: {}", directory, e.getMessage());

@@ -261,14 +261,18 @@ final class DirectoryOperations {
     /** Whether this mount can decide changes of the directory itself. */
     boolean isOwned(InodeId directory) {
         CachedDirectory cached = vfs.cache().directoryIfPresent(directory);
+        CachedInode inode = vfs.cache().inode(directory);
         return cached != null
                 && cached.nextPosition() > 0
+                && inode != null
+                && inode.xattrs() != null
                 && vfs.leases().covers(directory, LeaseMode.WRITE);
     }
 
-    /** Gets the WRITE lease of a directory, and reads its names. */
-    void own(InodeId directory) {
+    /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
+    void own(Call call, InodeId directory) {
         reader.use(directory, LeaseMode.WRITE, false).close();
+        var _ = reader.xattrs(call, directory);
         load(directory);
     }
 

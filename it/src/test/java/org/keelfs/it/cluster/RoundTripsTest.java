@@ -147,4 +147,19 @@ final class RoundTripsTest {
             assertTrue(calls < 30, calls + " calls for 200 files");
         }
     }
+
+    /** Calls of a mount for each of 200 files, while a script runs there. */
+    private double callsForEach(int mount, String script) {
+        double before = sum("keelfs_rpc_calls_total", "mount" + mount);
+        cluster.shell("cd '%s' && %s".formatted(cluster.mount(mount), script), SHELL).orThrow();
+        return (sum("keelfs_rpc_calls_total", "mount" + mount) - before) / 200;
+    }
+
+    /** The answer of the server does not have the ACL that the new directory has inherited. */
+    @Test
+    void aDirectoryThatTheServerMadeIsFilledWithoutTheServer() {
+        cluster.shell("mkdir team && setfacl -d -m g:users:rwx team", SHELL).orThrow();
+        double calls = callsForEach(2, "mkdir team/new && touch team/new/{1..200}");
+        assertTrue(calls < OTHERS, calls + " calls for each file");
+    }
 }
