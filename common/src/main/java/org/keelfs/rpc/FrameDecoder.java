@@ -29,8 +29,10 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     /** First memory for a frame that is not complete. */
     private static final int FIRST_BYTES = 64 << 10;
 
-    /** Full memory grows by this factor. So at most a sixteenth of a long frame is copied twice. */
-    private static final int GROWTH = 16;
+    /**
+     * Full memory grows by this factor. The first step must fit a run of 1 MiB with its envelopes.
+     */
+    private static final int GROWTH = 20;
 
     private final BufferPool pool;
     private final UnfinishedFrames unfinished;

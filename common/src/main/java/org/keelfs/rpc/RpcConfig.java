@@ -33,15 +33,24 @@ public record RpcConfig(
         int backoffMaxMs) {
     private static final long MIB = 1 << 20;
 
+    /** With few processors two event loops would mostly wake each other. */
+    private static final int LOOPS = Runtime.getRuntime().availableProcessors() < 4 ? 1 : 2;
+
     /** Good for a cluster of machines. */
     public static final RpcConfig DEFAULT =
             new RpcConfig(
-                    2, 5_000, 3_000, 32 * MIB, 64 * MIB, 128 * MIB, 64 * MIB, 16_384, 50, 2_000);
+                    LOOPS, 5_000, 3_000, 32 * MIB, 64 * MIB, 128 * MIB, 64 * MIB, 16_384, 50,
+                    2_000);
 
-    /** A copy with another number of event loops. */
+    /** A copy with another number of event loops; 0 keeps the number. */
     public RpcConfig withEventLoops(int count) {
         return with(
-                count, connectTimeoutMs, pingMs, requestBytesMax, incomingBytesMax, replyBytesMax);
+                count == 0 ? eventLoops : count,
+                connectTimeoutMs,
+                pingMs,
+                requestBytesMax,
+                incomingBytesMax,
+                replyBytesMax);
     }
 
     /** A copy with another time for connecting. */

@@ -114,7 +114,10 @@ public record MetadataConfig(
                         min = 4,
                         max = 65_536)
                 int storeLogMib,
-        @Setting(doc = "Threads that move bytes on the network", value = "2", min = 1, max = 256)
+        @Setting(
+                        doc = "Threads that move bytes on the network; 0: 1 or 2, by processors",
+                        value = "0",
+                        max = 256)
                 int eventLoops) {
     public MetadataConfig {
         if (joinPort != 0 && (authority.toString().isEmpty() || port == 0)) {

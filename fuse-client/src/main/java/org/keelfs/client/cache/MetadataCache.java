@@ -51,13 +51,11 @@ public final class MetadataCache {
      * @param directoriesMax directories to cache
      */
     public MetadataCache(long inodesMax, long directoriesMax) {
-        this.inodes = Caffeine.newBuilder().maximumSize(inodesMax).build();
-        this.places = Caffeine.newBuilder().maximumSize(PLACES_MAX).build();
-        this.removed = Caffeine.newBuilder().maximumSize(REMOVED_MAX).build();
+        this.inodes = bounded(inodesMax).build();
+        this.places = bounded(PLACES_MAX).build();
+        this.removed = bounded(REMOVED_MAX).build();
         this.directories =
-                Caffeine.newBuilder()
-                        .maximumSize(directoriesMax)
-                        .executor(Runnable::run)
+                bounded(directoriesMax)
                         .removalListener(
                                 (@Nullable InodeId _,
                                         @Nullable CachedDirectory gone,
@@ -67,6 +65,11 @@ public final class MetadataCache {
                                     }
                                 })
                         .build();
+    }
+
+    /** The caller evicts entries itself: waking another thread costs more than that. */
+    private static Caffeine<Object, Object> bounded(long entriesMax) {
+        return Caffeine.newBuilder().maximumSize(entriesMax).executor(Runnable::run);
     }
 
     public @Nullable CachedInode inode(InodeId inode) {

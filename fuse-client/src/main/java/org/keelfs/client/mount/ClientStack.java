@@ -258,6 +258,8 @@ public final class ClientStack implements AutoCloseable {
                         notifier,
                         kernel);
         vfs = core;
+        // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
+        Thread.ofPlatform().daemon().name("keelfs-sender").start(core.sender());
         var _ =
                 timer.scheduleWithFixedDelay(
                         () -> blocking.execute(core::sendSettled), 1, 1, TimeUnit.SECONDS);

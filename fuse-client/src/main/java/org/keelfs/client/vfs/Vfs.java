@@ -68,13 +68,12 @@ public final class Vfs implements FileSystem {
     private final AccessTimes accessTimes;
     private final Recalls recalls;
     private final LeaseReturns leaseReturns;
+    private final CommandSender sender;
     private final Executor notifier;
     private volatile long statfsAtNs;
     private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
     /**
-     * Starts a thread that sends what the mount decides itself.
-     *
      * @param session open
      * @param notifier runs invalidations of the kernel's caches, apart from the threads that serve
      *     the kernel
@@ -121,9 +120,14 @@ public final class Vfs implements FileSystem {
         this.xattrs = new XattrOperations(vfs, reader);
         this.recalls = new Recalls(vfs, kernelNames, writeBacks, adoption);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
-        session.execute(
+        this.sender =
                 new CommandSender(
-                        session, writer, leases, leaseReturns, cache, data::flush, states::onLost));
+                        session, writer, leases, leaseReturns, cache, data::flush, states::onLost);
+    }
+
+    /** Sends what the mount decides itself. A thread must run this until the mount ends. */
+    public Runnable sender() {
+        return sender;
     }
 
     /** Returns the leases that the server recalls, or that the unmount ends. */

@@ -58,6 +58,7 @@ final class Notifier implements KernelCache {
 
     private final ThreadLocal<NativeBuffer> buffers =
             ThreadLocal.withInitial(() -> new NativeBuffer(NativeBuffer.PAGE));
+    private final NativeBuffer attributesBuffer = new NativeBuffer(NativeBuffer.PAGE);
     private volatile @Nullable Device device;
 
     /**
@@ -79,16 +80,17 @@ final class Notifier implements KernelCache {
     @Override
     public boolean invalidateData(InodeId inode, long offset, long length) {
         long bytes = length == 0 ? ALL_PAGES : length;
-        return invalidate(inode, offset, bytes);
+        return isKnown(inode, run(threads, () -> sendInode(buffers.get(), inode, offset, bytes)));
     }
 
+    /** The kernel waits for no request here, so the caller's thread sends the notification. */
     @Override
-    public boolean invalidateAttributes(InodeId inode) {
-        return invalidate(inode, ATTRIBUTES_ONLY, 0);
+    public synchronized boolean invalidateAttributes(InodeId inode) {
+        return threads.isShutdown()
+                || isKnown(inode, sendInode(attributesBuffer, inode, ATTRIBUTES_ONLY, 0));
     }
 
-    private boolean invalidate(InodeId inode, long offset, long length) {
-        int result = run(() -> sendInode(inode, offset, length));
+    private static boolean isKnown(InodeId inode, int result) {
         report(result, inode);
         return Errno.of(-result) != Errno.ENOENT;
     }
@@ -111,10 +113,6 @@ final class Notifier implements KernelCache {
 
     private record Expiring(InodeId directory, long sinceNs) {}
 
-    private int run(Supplier<Integer> sending) {
-        return run(threads, sending);
-    }
-
     /**
      * Returns the result of the notification, 0 or a negative errno, and 0 without a mount. An
      * interrupt does not end the wait: a recall continues only when the kernel has dropped the
@@ -128,8 +126,7 @@ final class Notifier implements KernelCache {
         }
     }
 
-    private int sendInode(InodeId inode, long offset, long length) {
-        NativeBuffer buffer = buffers.get();
+    private int sendInode(NativeBuffer buffer, InodeId inode, long offset, long length) {
         ByteBuffer bytes = buffer.bytes();
         bytes.putLong(OutHeader.SIZE + Notify.INO, inode.value());
         bytes.putLong(OutHeader.SIZE + Notify.OFF, offset);
@@ -194,7 +191,9 @@ final class Notifier implements KernelCache {
 
     /** Ends the threads. When this returns true, the device may be closed. */
     boolean end() {
-        threads.shutdown();
+        synchronized (this) {
+            threads.shutdown();
+        }
         nameThreads.shutdown();
         try {
             return threads.awaitTermination(END_WAIT_S, TimeUnit.SECONDS)
