@@ -34,6 +34,15 @@ final class CallFactory {
         return bytesInFlight.get();
     }
 
+    /** The header of a request, with a new id. */
+    RpcHeader.Builder header(RpcMethod method, MessageLite body) {
+        return RpcHeader.newBuilder()
+                .setKind(RpcHeader.Kind.REQUEST)
+                .setId(nextId.incrementAndGet())
+                .setMethod(method.number())
+                .setBodyLength(body.getSerializedSize());
+    }
+
     CompletableFuture<RpcReply> send(
             RpcMethod method,
             MessageLite body,
@@ -42,14 +51,7 @@ final class CallFactory {
             Consumer<RpcReply> onReply,
             Consumer<RpcCall> transport) {
         long timeout = Math.clamp(timeoutMs, 1, Integer.MAX_VALUE);
-        var header =
-                RpcHeader.newBuilder()
-                        .setKind(RpcHeader.Kind.REQUEST)
-                        .setId(nextId.incrementAndGet())
-                        .setMethod(method.number())
-                        .setTimeoutMs((int) timeout)
-                        .setBodyLength(body.getSerializedSize())
-                        .build();
+        var header = header(method, body).setTimeoutMs((int) timeout).build();
         EncodedFrame frame;
         try {
             frame = EncodedFrame.of(allocator, header, body, payload);

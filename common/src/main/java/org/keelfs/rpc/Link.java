@@ -164,22 +164,37 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         return outgoing.send(method, body, payload, timeoutMs, _ -> {}, this::submit);
     }
 
+    @Override
+    public void tell(RpcMethod method, MessageLite body) {
+        if (replyBytes.get() <= config.replyBytesMax()) {
+            RpcHeader header = outgoing.header(method, body).setNoReply(true).build();
+            var frame = counted(EncodedFrame.of(allocator(), header, body, List.of()));
+            statistics.onCall(method);
+            onLoop(() -> send(frame));
+        }
+    }
+
     /** Sends a call that belongs to this connection's event loop. */
     void submit(RpcCall call) {
         onLoop(() -> takeRequest(call));
     }
 
     void answer(IncomingCall call, EncodedFrame frame) {
-        replyBytes.addAndGet(frame.length());
+        var reply = counted(frame);
         onLoop(
                 () -> {
                     end(call);
-                    send(
-                            () -> {
-                                replyBytes.addAndGet(-frame.length());
-                                return frame;
-                            });
+                    send(reply);
                 });
+    }
+
+    /** Counts a frame against the limit for replies, until the frame is written. */
+    private Supplier<@Nullable EncodedFrame> counted(EncodedFrame frame) {
+        replyBytes.addAndGet(frame.length());
+        return () -> {
+            replyBytes.addAndGet(-frame.length());
+            return frame;
+        };
     }
 
     /** Ends a call whose caller does not wait any more. */
@@ -358,6 +373,9 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
                         payloadOf(bytes, frame),
                         System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs),
                         length);
+        if (frame.header().getNoReply()) {
+            call.onCancel();
+        }
         incoming.put(id, call);
         incomingBytes += length;
         statistics.onRequest(length);

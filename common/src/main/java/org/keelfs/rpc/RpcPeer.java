@@ -1,6 +1,7 @@
 package org.keelfs.rpc;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
@@ -25,6 +26,12 @@ public interface RpcPeer extends RpcCaller {
      * @param subject 32 bytes
      */
     boolean isSubject(ByteString subject);
+
+    /**
+     * Sends a request that gets no reply, in order with all other messages. Never blocks. The
+     * request is dropped when the connection has ended, or the peer has too much to read.
+     */
+    void tell(RpcMethod method, MessageLite body);
 
     /** Address for logs. */
     String address();

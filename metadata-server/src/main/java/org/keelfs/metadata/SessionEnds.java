@@ -8,7 +8,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.lease.LeaseDriver;
@@ -21,7 +20,6 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -31,9 +29,6 @@ import org.slf4j.LoggerFactory;
 /** Ends sessions, and sends them the recalls of the leases. Confined to the service's executor. */
 final class SessionEnds implements LeaseDriver.Port {
     private static final Logger LOG = LoggerFactory.getLogger(SessionEnds.class);
-
-    /** A mount answers a recall at once. The lease itself comes back later. */
-    private static final long RECALL_TIMEOUT_MS = 5_000;
 
     private final ThrottledLog limited =
             new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::warn);
@@ -115,18 +110,8 @@ final class SessionEnds implements LeaseDriver.Port {
                                 .setGeneration(recalled.generation())
                                 .setKeep(Wire.encode(recalled.keep())));
             }
-            var _ =
-                    peer.call(RpcMethod.RECALL, request.build(), RECALL_TIMEOUT_MS)
-                            .whenComplete((reply, failure) -> onRecallSent(holder, reply, failure));
-        }
-    }
-
-    private static void onRecallSent(
-            SessionId holder, @Nullable RpcReply reply, @Nullable Throwable failure) {
-        if (reply != null) {
-            reply.release();
-        } else if (failure != null) {
-            LOG.info("Session {} did not take a recall: {}", holder, failure.getMessage());
+            // The return of the lease is the answer. Without it the lease table repeats the recall.
+            peer.tell(RpcMethod.RECALL, request.build());
         }
     }
 
