@@ -317,10 +317,7 @@ final class SubmitService {
         var _ =
                 log.submit(command)
                         .thenComposeAsync(
-                                done ->
-                                        cuts || lastInode != lastInode()
-                                                ? forced(done)
-                                                : CompletableFuture.completedFuture(done),
+                                done -> forced(batch, done, cuts || lastInode != lastInode()),
                                 executor)
                         .whenCompleteAsync(
                                 (done, failure) -> onApplied(batch, token, done, failure),
@@ -364,10 +361,19 @@ final class SubmitService {
      * through a chunk the mount erases bytes at the nodes: with its old size the file would show
      * zeros. After a grant of inode numbers the mount uses them: a second grant would give them to
      * other files.
+     *
+     * <p>For an fsync(2) the force begins at once. The answer waits only for a quick disk: the
+     * mount's next commands and lookups wait for this answer.
      */
     private CompletableFuture<Submitted<List<CommandResult>>> forced(
-            Submitted<List<CommandResult>> done) {
-        return log.force(done.position()).thenApply(_ -> done);
+            Batch batch, Submitted<List<CommandResult>> done, boolean needed) {
+        if (needed || batch.request.getForce()) {
+            var force = log.force(done.position());
+            if (needed || log.forcesQuickly()) {
+                return force.thenApply(_ -> done);
+            }
+        }
+        return CompletableFuture.completedFuture(done);
     }
 
     private static void fail(Batch batch, Throwable failure) {
@@ -381,7 +387,10 @@ final class SubmitService {
 
     private SubmitReply reply(Batch batch, Submitted<List<CommandResult>> done) {
         commandCount += done.result().size();
-        var reply = SubmitReply.newBuilder().setPosition(done.position());
+        var reply =
+                SubmitReply.newBuilder()
+                        .setPosition(done.position())
+                        .setForcedPosition(log.forcedPosition());
         boolean numbered = false;
         for (int i = 0; i < done.result().size(); i++) {
             CommandResult result = done.result().get(i);

@@ -263,7 +263,7 @@ public final class MetadataSession implements AutoCloseable {
                         call(
                                 RpcMethod.SUBMIT,
                                 _ -> {
-                                    sent.set(in.request(first, commands));
+                                    sent.set(in.request(first, commands, false));
                                     return sent.get();
                                 },
                                 SubmitReply.parser(),
@@ -292,6 +292,7 @@ public final class MetadataSession implements AutoCloseable {
      * and their outcome is unknown.
      *
      * @param onArrival as for {@link #call}
+     * @param force whether {@link #force} will follow. The server may then save that round trip
      * @param refusedMaxMs after this time they end with EIO, if the server has answered each
      *     attempt, and has done nothing
      */
@@ -299,6 +300,7 @@ public final class MetadataSession implements AutoCloseable {
             long sessionId,
             List<Command> commands,
             Consumer<SubmitReply> onArrival,
+            boolean force,
             long refusedMaxMs) {
         long beganNs = System.nanoTime();
         boolean mayBeDone = false;
@@ -309,11 +311,12 @@ public final class MetadataSession implements AutoCloseable {
         long first = in.commands.begin(commands.size());
         long backOffMs = BACK_OFF_MS;
         while (isCurrent(in.id) && !closed) {
-            SubmitRequest request = in.request(first, commands);
+            SubmitRequest request = in.request(first, commands, force);
             try {
                 var reply =
                         ServerRecovery.submit(rpc, request, config.operationTimeoutMs(), onArrival);
                 if (in.commands.onAnswered(request, reply.getPosition())) {
+                    in.commands.onForced(request.getServerIncarnation(), reply.getForcedPosition());
                     in.learnPool(reply);
                     return reply.getResultsList();
                 }

@@ -62,11 +62,12 @@ final class OpenSession {
     }
 
     /** A batch of commands, numbered from {@code first}. */
-    SubmitRequest request(long first, List<Command> batch) {
+    SubmitRequest request(long first, List<Command> batch, boolean force) {
         return SubmitRequest.newBuilder()
                 .setSession(id)
                 .setFirstSequence(first)
                 .addAllCommands(batch)
+                .setForce(force)
                 .setAcknowledgedSequence(commands.acknowledged())
                 .setServerIncarnation(incarnation)
                 .build();

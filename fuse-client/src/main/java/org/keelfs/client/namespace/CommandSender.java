@@ -88,7 +88,7 @@ public final class CommandSender implements Runnable {
                 NamespaceWriter.encoded(items.stream().map(Item::payload).toList());
         List<CommandResult> results =
                 session.submitUntilAnswered(
-                        next.session(), commands, this::takeLeases, Long.MAX_VALUE);
+                        next.session(), commands, this::takeLeases, next.force(), Long.MAX_VALUE);
         if (results == null) {
             // The session is over, and its queue with it.
             return;

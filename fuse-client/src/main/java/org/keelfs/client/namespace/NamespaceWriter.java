@@ -73,6 +73,9 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
 
+    /** An fsync(2) waits for the commands up to this number. */
+    private long forceUpTo;
+
     /**
      * Whether the queue is empty and no command is being decided. Other threads then skip the lock.
      * A decision clears this before it looks at a lease. The return of a lease first ends the cover
@@ -291,7 +294,7 @@ public final class NamespaceWriter {
                     try {
                         answer.complete(
                                 session.submitUntilAnswered(
-                                        in, encoded(commands), _ -> {}, timeoutMs));
+                                        in, encoded(commands), _ -> {}, false, timeoutMs));
                     } catch (RuntimeException e) {
                         answer.completeExceptionally(e);
                     }
@@ -346,7 +349,12 @@ public final class NamespaceWriter {
 
     /** Forces all answered commands to disk at the server. EIO when their session is gone. */
     public void force() {
-        drain();
+        if (!idle) {
+            synchronized (this) {
+                forceUpTo = queue.lastNumber();
+                await(forceUpTo);
+            }
+        }
         session.force();
     }
 
@@ -448,7 +456,7 @@ public final class NamespaceWriter {
     }
 
     /** A batch, and the session under whose leases it was decided. No other session may send it. */
-    record Next(long session, Batch<IssuedCommand> batch) {}
+    record Next(long session, Batch<IssuedCommand> batch, boolean force) {}
 
     /** Waits for the next batch that must leave. Null: the mount ends. */
     synchronized @Nullable Next awaitNext() {
@@ -456,7 +464,7 @@ public final class NamespaceWriter {
             while (!session.isClosed()) {
                 Batch<IssuedCommand> batch = queue.next(System.nanoTime());
                 if (batch != null) {
-                    return new Next(session.id(), batch);
+                    return new Next(session.id(), batch, forceUpTo > queue.answered());
                 }
                 TimeUnit.NANOSECONDS.timedWait(this, LOOK_NS);
             }

@@ -36,6 +36,8 @@ public final class LocalLog implements MetadataLog {
      */
     static final long FORCE_INTERVAL_MS = 500;
 
+    private static final long QUICK_NS = 1_000_000;
+
     private final RocksStore store;
     private final Consumer<Throwable> onFatal;
     private final Thread committer;
@@ -50,6 +52,9 @@ public final class LocalLog implements MetadataLog {
 
     private volatile long appliedPosition;
     private volatile long forcedPosition;
+
+    /** Duration of the last force. */
+    private volatile long forceNs;
 
     private final ReentrantLock waiting = new ReentrantLock();
     private final Condition wanted = waiting.newCondition();
@@ -158,8 +163,13 @@ public final class LocalLog implements MetadataLog {
         return forcedPosition;
     }
 
-    /** All records up to this position are applied. */
-    long appliedPosition() {
+    @Override
+    public boolean forcesQuickly() {
+        return forceNs < QUICK_NS;
+    }
+
+    @Override
+    public long appliedPosition() {
         return appliedPosition;
     }
 
@@ -232,7 +242,9 @@ public final class LocalLog implements MetadataLog {
     private void forceApplied() {
         long applied = appliedPosition;
         if (applied > forcedPosition) {
+            long beganNs = System.nanoTime();
             store.sync();
+            forceNs = System.nanoTime() - beganNs;
             forcedPosition = applied;
         }
         List<Waiter> reached = new ArrayList<>();

@@ -33,6 +33,12 @@ public interface MetadataLog extends AutoCloseable {
      */
     CompletableFuture<Long> forceRead();
 
+    /** Position of the last record. The tables change only together with this position. */
+    long appliedPosition();
+
+    /** Whether the last force took no longer than a round trip, about. */
+    boolean forcesQuickly();
+
     /** Everything up to this position survives a power cut. */
     long forcedPosition();
 

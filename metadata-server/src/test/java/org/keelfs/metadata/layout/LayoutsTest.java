@@ -92,6 +92,16 @@ class LayoutsTest {
             this.log = log;
         }
 
+        @Override
+        public long appliedPosition() {
+            return log.appliedPosition();
+        }
+
+        @Override
+        public boolean forcesQuickly() {
+            return log.forcesQuickly();
+        }
+
         void tellNext() {
             late.remove().run();
         }

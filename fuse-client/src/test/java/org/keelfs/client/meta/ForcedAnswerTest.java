@@ -1,0 +1,45 @@
+package org.keelfs.client.meta;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+
+import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.ForceReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+
+/** The answer to a batch at position 7 says up to where the log is forced. Older servers say 0. */
+@Timeout(60)
+class ForcedAnswerTest {
+    @ParameterizedTest
+    @CsvSource({"0, 1", "6, 1", "7, 0"})
+    void fsyncCallsAgainUnlessItsCommandsAreForced(long forced, int expectedCalls) {
+        var calls = new AtomicInteger();
+        var answer = SubmitReply.newBuilder().setPosition(7).setForcedPosition(forced).build();
+        RpcCaller server =
+                (method, _, _, _) ->
+                        switch (method) {
+                            case OPEN_SESSION -> Replies.of(Replies.opened(1).build());
+                            case SUBMIT -> Replies.of(answer);
+                            case FORCE -> {
+                                calls.incrementAndGet();
+                                yield Replies.of(
+                                        ForceReply.newBuilder().setForcedPosition(7).build());
+                            }
+                            default -> Replies.failed(RpcStatus.UNREACHABLE);
+                        };
+        try (var mount = new TestSession(server, new QuietListener(), 10_000)) {
+            mount.session.open();
+            var batch = List.of(Command.getDefaultInstance());
+            assertNotNull(mount.session.submitUntilAnswered(1, batch, _ -> {}, true, 10_000));
+            mount.session.force();
+        }
+        assertEquals(expectedCalls, calls.get());
+    }
+}
