@@ -274,6 +274,7 @@ final class SessionService {
     }
 
     void returnLeases(RpcRequest rpc, Session session, ReturnLeasesRequest request) {
+        recordWritten(session, request.getReturnsList());
         var reply = ReturnLeasesReply.newBuilder();
         for (ReturnLeaseRequest one : request.getReturnsList()) {
             reply.addReturns(takeBack(session, one));
@@ -282,17 +283,23 @@ final class SessionService {
     }
 
     void returnLease(RpcRequest rpc, Session session, ReturnLeaseRequest request) {
+        recordWritten(session, List.of(request));
         rpc.reply(takeBack(session, request));
+    }
+
+    private void recordWritten(Session session, List<ReturnLeaseRequest> returns) {
+        layouts.onWritten(
+                session.id(), returns.stream().filter(one -> isWriter(session, one)).toList());
+    }
+
+    private boolean isWriter(Session session, ReturnLeaseRequest request) {
+        LeaseState held = leases.held(session.id(), new InodeId(request.getInode()));
+        return held.mode() == LeaseMode.WRITE && held.generation() == request.getGeneration();
     }
 
     private ReturnLeaseReply takeBack(Session session, ReturnLeaseRequest request) {
         InodeId inode = new InodeId(request.getInode());
-        LeaseState held = leases.held(session.id(), inode);
-        boolean writer =
-                held.mode() == LeaseMode.WRITE && held.generation() == request.getGeneration();
-        if (writer) {
-            layouts.onWritten(session.id(), request);
-        }
+
         var how =
                 new LeaseReturn(
                         request.getGeneration(),

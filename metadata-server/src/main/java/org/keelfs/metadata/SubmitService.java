@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -148,6 +147,7 @@ final class SubmitService {
 
     /** Step 1: no other mount may cache what is about to change. */
     private void clear(Batch batch) {
+        long position = log.appliedPosition();
         batch.needs = log.read(tables -> needs(tables, batch));
         leases.request(
                 batch.session.id(),
@@ -156,7 +156,7 @@ final class SubmitService {
                 new LeaseDriver.CallWaiter() {
                     @Override
                     public void granted(long token, List<LeaseState> states) {
-                        onClear(batch, token);
+                        onClear(batch, token, position);
                     }
 
                     @Override
@@ -178,17 +178,16 @@ final class SubmitService {
                 });
     }
 
-    private static Set<LeaseNeed> needs(Tables tables, Batch batch) {
+    private Set<LeaseNeed> needs(Tables tables, Batch batch) {
         Map<InodeId, LeaseNeed> needs = new LinkedHashMap<>();
+        SessionRow session = tables.session(batch.session.id());
+        long lastAnswered = session == null ? 0 : session.answeredSequence();
         long sequence = batch.key.firstSequence();
         for (IssuedCommand issued : batch.commands) {
-            boolean answered = tables.reply(batch.session.id(), sequence++) != null;
-            if (!answered) {
+            if (sequence > lastAnswered || tables.reply(batch.session.id(), sequence) == null) {
                 NamespaceCommand<?> command = issued.command();
-                forEachTouched(
+                command.forEachTouched(
                         tables,
-                        batch,
-                        command,
                         inode -> {
                             if (command.isUnseen()) {
                                 needs.putIfAbsent(inode, LeaseNeed.unseen(inode));
@@ -197,25 +196,25 @@ final class SubmitService {
                             }
                         });
             }
+            sequence++;
         }
+        needs.keySet().removeIf(inode -> isOfOtherVolume(tables, batch, inode));
         return new LinkedHashSet<>(needs.values());
     }
 
     /** Inodes of other volumes are left out: the command refuses them, and changes nothing. */
-    private static void forEachTouched(
-            Tables tables, Batch batch, NamespaceCommand<?> command, Consumer<InodeId> action) {
-        command.forEachTouched(
-                tables,
-                inode -> {
-                    if (!NamespaceReads.isOfOtherVolume(tables, batch.session.volume(), inode)) {
-                        action.accept(inode);
-                    }
-                });
+    private boolean isOfOtherVolume(Tables tables, Batch batch, InodeId inode) {
+        // A session has leases only in its own volume.
+        return leases.held(batch.session.id(), inode).mode() == LeaseMode.NONE
+                && NamespaceReads.isOfOtherVolume(tables, batch.session.volume(), inode);
     }
 
-    private void onClear(Batch batch, long token) {
-        Set<LeaseNeed> now = log.read(tables -> needs(tables, batch));
-        if (!batch.needs.containsAll(now)) {
+    /**
+     * @param position of the log when the needs were read
+     */
+    private void onClear(Batch batch, long token, long position) {
+        if (position != log.appliedPosition()
+                && !batch.needs.containsAll(log.read(tables -> needs(tables, batch)))) {
             // During the wait other commands changed the names: they refer to other inodes now.
             leases.applied(token);
             clear(batch);
@@ -245,7 +244,7 @@ final class SubmitService {
                     command instanceof CloneCommand
                             || (command instanceof SetAttributesCommand set && set.size() != null);
             if (drops) {
-                forEachTouched(tables, batch, command, losing::add);
+                command.forEachTouched(tables, losing::add);
             }
         }
         Set<NodeId> removed =
@@ -256,7 +255,9 @@ final class SubmitService {
         List<ChunkRow> exposed = new ArrayList<>();
         for (InodeId id : losing) {
             InodeRow row = tables.inode(id);
-            if (row != null && row.attributes().isRegular()) {
+            if (row != null
+                    && row.volume() == batch.session.volume()
+                    && row.attributes().isRegular()) {
                 for (ChunkPlace place : tables.chunksFrom(id, 0, FENCED_CHUNKS_MAX)) {
                     ChunkRow chunk = tables.chunk(place.chunk());
                     if (chunk != null

@@ -326,14 +326,19 @@ public final class Layouts {
         table.endChange(row).forEach(this::goOn);
     }
 
-    /** A writer returns its lease, and says what is at the nodes. */
-    public void onWritten(SessionId writer, ReturnLeaseRequest written) {
+    /** A writer returns leases, and says what is at the nodes. One record takes all of that. */
+    public void onWritten(SessionId writer, List<ReturnLeaseRequest> returns) {
         List<WholeChunk> given =
-                written.getHandOversList().stream().map(RegisterCodec::decode).toList();
-        List<ChunkChange> changes = new ArrayList<>(given.size() + 1);
+                returns.stream()
+                        .flatMap(one -> one.getHandOversList().stream())
+                        .map(RegisterCodec::decode)
+                        .toList();
+        List<ChunkChange> changes = new ArrayList<>(given.size() + returns.size());
         given.forEach(whole -> changes.add(new ChunkChange.HandOver(whole, writer.value())));
-        if (written.getTrimmed()) {
-            changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));
+        for (ReturnLeaseRequest written : returns) {
+            if (written.getTrimmed()) {
+                changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));
+            }
         }
         if (!changes.isEmpty()) {
             var _ =

@@ -221,6 +221,10 @@ public final class RocksStore implements AutoCloseable {
                         .setTableFormatConfig(format)
                         .setWriteBufferSize(budget.memtableBytes() / 2)
                         .setMaxWriteBufferNumber(3)
+                        // Without a filter each read of a settled or absent row searches the
+                        // memtable.
+                        .setMemtablePrefixBloomSizeRatio(0.02)
+                        .setMemtableWholeKeyFiltering(true)
                         .setCompressionType(CompressionType.LZ4_COMPRESSION)
                         .setLevelCompactionDynamicLevelBytes(true));
     }
