@@ -8,7 +8,6 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseNeed;
-import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
@@ -368,8 +367,7 @@ final class ReadService {
 
     private void dropIfGone(Session session, LeaseState lease) {
         if (!exists(session, lease.inode())) {
-            var how = new LeaseReturn(lease.generation(), LeaseMode.NONE, false);
-            var _ = leases.giveBack(session.id(), lease.inode(), how);
+            leases.drop(session.id(), lease.inode());
         }
     }
 

@@ -336,11 +336,30 @@ final class SubmitService {
             @Nullable Throwable failure) {
         if (failure == null) {
             batch.rpc.reply(reply(batch, done));
+            dropLeasesOfRemoved(batch);
         } else {
             fail(batch, failure);
         }
         end(batch);
         leases.applied(token);
+    }
+
+    /** The mount forgets the lease of an inode that it has removed, and never returns it. */
+    private void dropLeasesOfRemoved(Batch batch) {
+        List<Command> commands = batch.request.getCommandsList();
+        if (commands.stream().noneMatch(c -> c.hasUnlink() || c.hasRename() || c.hasPin())) {
+            return;
+        }
+        Set<InodeId> used = new LinkedHashSet<>();
+        batch.needs.forEach(need -> used.add(need.inode()));
+        for (Command c : commands) {
+            if (c.hasCreate() || c.hasPin()) {
+                used.add(
+                        new InodeId(c.hasPin() ? c.getPin().getInode() : c.getCreate().getInode()));
+            }
+        }
+        log.read(tables -> used.stream().filter(inode -> tables.inode(inode) == null).toList())
+                .forEach(inode -> leases.drop(batch.session.id(), inode));
     }
 
     private boolean cutsChunk(Batch batch) {

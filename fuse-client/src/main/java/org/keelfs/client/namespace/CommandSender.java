@@ -9,6 +9,7 @@ import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter.Next;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue.Item;
@@ -118,8 +119,14 @@ public final class CommandSender implements Runnable {
         writer.onAnswered(next);
     }
 
-    /** Takes the leases on inodes that this mount created. On the event loop. */
+    /**
+     * Takes the leases on inodes that this mount created and has not removed. On the event loop.
+     */
     private void takeLeases(SubmitReply reply) {
-        reply.getResultsList().forEach(result -> leases.onGrant(result.getLease(), () -> {}));
+        for (CommandResult result : reply.getResultsList()) {
+            if (leases.holds(new InodeId(result.getLease().getInode()), LeaseMode.WRITE)) {
+                leases.onGrant(result.getLease(), () -> {});
+            }
+        }
     }
 }

@@ -162,4 +162,15 @@ final class RoundTripsTest {
         double calls = callsForEach(2, "mkdir team/new && touch team/new/{1..200}");
         assertTrue(calls < OTHERS, calls + " calls for each file");
     }
+
+    /** Each of these leases would take memory, and in the end a recall. */
+    @Test
+    void removedFilesLeaveNoLeases() {
+        double before = sum("keelfs_metadata_leases", "metadata1");
+        String life = "touch gone/{1..200} && %s && rm gone/* && sync gone";
+        cluster.shell("mkdir gone && " + life.formatted("sync gone"), SHELL).orThrow();
+        cluster.shell(life.formatted("true"), SHELL).orThrow();
+        double more = sum("keelfs_metadata_leases", "metadata1") - before;
+        assertTrue(more < 10, more + " leases more");
+    }
 }

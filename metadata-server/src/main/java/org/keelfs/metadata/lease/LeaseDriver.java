@@ -172,6 +172,12 @@ public final class LeaseDriver implements LeaseEffects {
         return left;
     }
 
+    /** The inode is gone, so the session's lease on it ends without a recall. */
+    public void drop(SessionId session, InodeId inode) {
+        long generation = held(session, inode).generation();
+        var _ = giveBack(session, inode, new LeaseReturn(generation, LeaseMode.NONE, false));
+    }
+
     /** Whether mounts should not cache the inode in handles that they open now. */
     public boolean isContended(InodeId inode) {
         return table.isContended(inode, clock.nanoTime());
