@@ -239,13 +239,17 @@ final class LeaseEntry implements AutoCloseable {
     /**
      * The server answered a return.
      *
+     * @param onReadKept runs before the next use, if READ stays
      * @return whether the lease was still being returned
      */
-    boolean onReturned(long generation, LeaseGrant left) {
+    boolean onReturned(long generation, LeaseGrant left, Runnable onReadKept) {
         try (LeaseEntry _ = lock()) {
             boolean returned =
                     holder.onReturned(
                             generation, WireModes.fromWire(left.getMode()), left.getGeneration());
+            if (returned && holder.mode() == LeaseMode.READ) {
+                onReadKept.run();
+            }
             changed.signalAll();
             return returned;
         }

@@ -16,6 +16,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -166,9 +167,7 @@ public final class LeaseReturns {
             LeaseGrant left =
                     queue.send(
                                     request.build(),
-                                    reply ->
-                                            taken.set(
-                                                    entry.onReturned(generation, reply.getLease())))
+                                    reply -> taken.set(onReturned(inode, entry, generation, reply)))
                             .getLease();
             boolean lessThanAsked =
                     WireModes.fromWire(request.getKeep()) != LeaseMode.NONE
@@ -180,6 +179,11 @@ public final class LeaseReturns {
             LOG.warn("{}: the lease cannot be returned yet: {}", inode, e.getMessage());
         }
         return taken.get();
+    }
+
+    private boolean onReturned(
+            InodeId inode, LeaseEntry entry, long generation, ReturnLeaseReply reply) {
+        return entry.onReturned(generation, reply.getLease(), () -> target.onReadKept(inode));
     }
 
     private void maybeForget(InodeId inode, LeaseEntry entry) {

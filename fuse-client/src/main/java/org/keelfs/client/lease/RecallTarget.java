@@ -32,6 +32,9 @@ public interface RecallTarget {
     void beforeReturn(
             InodeId inode, LeaseMode held, LeaseMode keep, ReturnLeaseRequest.Builder request);
 
+    /** The server has left READ to the mount. On the event loop. */
+    void onReadKept(InodeId inode);
+
     /** The mount wanted to keep READ, but the server left no lease. */
     void forget(InodeId inode);
 

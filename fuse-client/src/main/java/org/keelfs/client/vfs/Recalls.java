@@ -27,6 +27,8 @@ final class Recalls implements RecallTarget {
      */
     private static final long TOGETHER_MS = 100;
 
+    private static final long FIRST_GENERATION = 1;
+
     private final VfsContext vfs;
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
@@ -130,15 +132,25 @@ final class Recalls implements RecallTarget {
         }
     }
 
-    /** Empties the caches. The server has all that was written under the lease. */
+    /**
+     * Empties the caches that {@code keep} does not cover. The server has all that was written
+     * under the lease.
+     */
     private void empty(InodeId inode, LeaseMode keep) {
         if (!vfs.data().park(inode)) {
             abandon(inode, Errno.EIO, "their lease is gone");
         }
         if (keep == LeaseMode.NONE) {
             vfs.cache().forget(inode);
-        } else {
-            vfs.cache().forgetInode(inode);
+        }
+    }
+
+    /** No other mount can have written in between, so the bytes in memory are still good. */
+    @Override
+    public void onReadKept(InodeId inode) {
+        CachedInode known = vfs.cache().inode(inode);
+        if (known != null) {
+            vfs.data().resume(inode, known.attributes().version(), FIRST_GENERATION);
         }
     }
 

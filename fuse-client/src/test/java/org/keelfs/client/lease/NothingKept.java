@@ -34,4 +34,7 @@ public class NothingKept implements RecallTarget {
 
     @Override
     public void onLost(InodeId inode) {}
+
+    @Override
+    public void onReadKept(InodeId inode) {}
 }

@@ -173,4 +173,14 @@ final class RoundTripsTest {
         double more = sum("keelfs_metadata_leases", "metadata1") - before;
         assertTrue(more < 10, more + " leases more");
     }
+
+    @Test
+    void aWriterKeepsItsCacheWhenAnotherMountReads() {
+        cluster.shell("mkdir kept; for i in {1..200}; do echo hello > kept/$i; done", SHELL)
+                .orThrow();
+        String read = "[ $(cat kept/{200..1} | grep -c hello) = 200 ]";
+        double _ = callsForEach(2, read);
+        double calls = callsForEach(1, read);
+        assertTrue(calls < OTHERS, calls + " calls for each file");
+    }
 }
