@@ -13,6 +13,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.EntryRow;
@@ -311,10 +312,15 @@ final class ReadService {
                                                 request.getAfterPosition(),
                                                 count(request)))
                         .stream()
-                        .map(entry -> LeaseNeed.read(entry.inode()))
+                        .map(entry -> need(request, entry))
                         .distinct()
                         .toList();
         leases.request(session.id(), needs, new Listing(rpc, session, request));
+    }
+
+    private static LeaseNeed need(ReadDirectoryRequest request, EntryRow entry) {
+        boolean write = request.getWrite() && entry.type() == FileType.REGULAR;
+        return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
     }
 
     /** Waits for the leases of a page. One busy file must not hold up all the others. */

@@ -60,6 +60,7 @@ public final class CachedDirectory {
     private boolean dropped;
     private final Walk walk = new Walk();
     private final LookWalk looks = new LookWalk();
+    private final LookWalk writes = new LookWalk();
 
     CachedDirectory(AtomicLong total) {
         this.total = total;
@@ -85,6 +86,11 @@ public final class CachedDirectory {
     /** How programs ask for the attributes of the files. */
     public LookWalk looks() {
         return looks;
+    }
+
+    /** How programs change or remove the files. */
+    public LookWalk writes() {
+        return writes;
     }
 
     /** The child; a child with inode 0 for a name known to be absent; null when unknown. */

@@ -1,9 +1,9 @@
 package org.keelfs.client.cache;
 
 /**
- * A program that asks for the attributes of a directory's files in their order, such as {@code ls
- * -l}, and how many it should get together. Positions are those of the directory's entries. Pure;
- * guarded by itself.
+ * A program that needs the leases of a directory's files in their order, such as {@code ls -l} or
+ * {@code rm -r}, and how many it should get together. Positions are those of the directory's
+ * entries. Pure; guarded by itself.
  */
 public final class LookWalk {
     /** The first files are asked for one by one: many programs need no more. */
@@ -21,15 +21,14 @@ public final class LookWalk {
     private int files = 1;
 
     /**
-     * The mount does not know the attributes at this position. Returns the number of files to ask
-     * for, from this one on. The same again for the same position.
+     * The mount lacks the lease at this position. Returns the number of files to ask for, from this
+     * one on. The same again for the same position.
      */
     public synchronized int onMissed(long position) {
         if (position == missed) {
             return files;
         }
-        boolean goesOn = position > missed && position - known <= STEP_MAX;
-        row = goesOn ? row + 1 : 1;
+        row = goesOn(position) ? row + 1 : 1;
         files = row <= ALONE ? 1 : Math.min(GROWTH * files, FILES_MAX);
         missed = position;
         known = position;
@@ -47,5 +46,14 @@ public final class LookWalk {
             row = 0;
             files = 1;
         }
+    }
+
+    /** Whether a miss at this position would ask for many files. */
+    public synchronized boolean expects(long position) {
+        return row >= ALONE && goesOn(position);
+    }
+
+    private boolean goesOn(long position) {
+        return position > missed && position - known <= STEP_MAX;
     }
 }

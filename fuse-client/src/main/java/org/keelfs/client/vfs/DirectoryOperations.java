@@ -250,10 +250,12 @@ final class DirectoryOperations {
      * for that. Waits.
      *
      * @param entries number of them, 512 at most
+     * @param mode of the leases on regular files
      * @return position of the last one
      */
-    long loadBehind(InodeId directory, long position, int entries) {
+    long loadBehind(InodeId directory, long position, int entries, LeaseMode mode) {
         var request = entriesBehind(directory, position).setAttributes(true).setRecall(true);
+        request.setWrite(mode == LeaseMode.WRITE);
         List<Listed> listed = fetch(request.setLimit(entries)).entries();
         return listed.isEmpty() ? position : listed.getLast().child().position();
     }

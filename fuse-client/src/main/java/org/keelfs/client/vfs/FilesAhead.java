@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
@@ -18,9 +19,9 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
 /**
- * Gets files before a program asks for them: the bytes of small files, and attributes. A program
- * that has used some files of a directory in their order will most likely use the next ones too.
- * The names, places and bytes of many files cost about as many round trips as those of one.
+ * Gets files before a program asks for them: the bytes of small files, attributes and leases. A
+ * program that has used some files of a directory in their order will most likely use the next ones
+ * too. The names, places and bytes of many files cost about as many round trips as those of one.
  * Thread-safe.
  */
 final class FilesAhead {
@@ -75,15 +76,34 @@ final class FilesAhead {
     /** A program needs the attributes of a file. Waits when it is worth getting many. */
     void beforeAttributes(Call call, InodeId inode) {
         Located file = reader.cached(inode) == null ? located(inode) : null;
-        if (file == null) {
-            return;
+        // A change of the file will follow, and gets the next files for writing.
+        if (file != null && !file.directory.writes().expects(file.position)) {
+            lease(call, inode, file, file.directory.looks(), LeaseMode.READ);
         }
-        LookWalk walk = file.directory.looks();
+    }
+
+    /** A program changes or removes a file. Waits when it is worth getting many WRITE leases. */
+    void beforeChange(Call call, InodeId inode) {
+        Located file = vfs.leases().holds(inode, LeaseMode.WRITE) ? null : located(inode);
+        if (file != null) {
+            lease(call, inode, file, file.directory.writes(), LeaseMode.WRITE);
+        }
+    }
+
+    private void lease(Call call, InodeId inode, Located file, LookWalk walk, LeaseMode mode) {
         int files = walk.onMissed(file.position);
         if (files > 1) {
             call.beforeWait();
-            long last = directories.loadBehind(file.parent, file.position - 1, files);
-            walk.onAsked(last, reader.cached(inode) != null);
+            try {
+                long last = directories.loadBehind(file.parent, file.position - 1, files, mode);
+                walk.onAsked(
+                        last, vfs.leases().covers(inode, mode) && reader.cached(inode) != null);
+            } catch (FsException e) {
+                // Another mount may have removed the directory. The file can outlive it.
+                if (e.errno() != Errno.ESTALE) {
+                    throw e;
+                }
+            }
         }
     }
 
@@ -91,7 +111,7 @@ final class FilesAhead {
         try {
             List<Child> next = following(directory, walk.end(), files);
             if (next.isEmpty() || reader.cached(next.getFirst().inode()) == null) {
-                var _ = directories.loadBehind(directory, walk.end(), files);
+                var _ = directories.loadBehind(directory, walk.end(), files, LeaseMode.READ);
                 next = following(directory, walk.end(), files);
             }
             if (next.isEmpty()) {

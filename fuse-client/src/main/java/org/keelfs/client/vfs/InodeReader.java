@@ -228,6 +228,9 @@ final class InodeReader {
     private void keepSettled(LeaseGrant grant, CachedInode fetched) {
         if (vfs.names().isPending(fetched.attributes().inode())) {
             resume(grant, fetched.attributes());
+            if (vfs.cache().inode(fetched.attributes().inode()) != null) {
+                own(grant, fetched.attributes());
+            }
         } else {
             keep(grant, fetched);
         }
@@ -260,6 +263,11 @@ final class InodeReader {
         Attributes attributes = fetched.attributes();
         resume(grant, attributes);
         vfs.cache().learn(fetched);
+        own(grant, attributes);
+    }
+
+    /** Changes nothing if the mount owns the file already. */
+    private void own(LeaseGrant grant, Attributes attributes) {
         boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
         if (write && attributes.isRegular()) {
             vfs.files().onWriteGranted(attributes, grant.getTrimBound());

@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
  * looked up the name just before, and its open(2) must still get the old file. ESTALE is not
  * enough: the kernel looks up the name only once more, and the name may be replaced again by then.
  *
- * <p>A file is always kept when another one takes its name. A removed file is kept when the server
- * decides the removal, or when an open(2) has just come too late: the name may be created again.
+ * <p>A file is always kept when another one takes its name. A removed file is kept when another
+ * mount may have seen it, or when an open(2) has just come too late: the name may be created again.
  * Guarded by itself.
  */
 final class KeptFiles {

@@ -9,6 +9,7 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -28,19 +29,22 @@ final class NameRemovals {
     private final WriteBacks writeBacks;
     private final Adoption adoption;
     private final KeptFiles kept;
+    private final FilesAhead filesAhead;
 
     NameRemovals(
             VfsContext vfs,
             NamespaceOperations names,
             WriteBacks writeBacks,
             Adoption adoption,
-            KeptFiles kept) {
+            KeptFiles kept,
+            FilesAhead filesAhead) {
         this.vfs = vfs;
         this.names = names;
         this.pins = new Pins(vfs);
         this.writeBacks = writeBacks;
         this.adoption = adoption;
         this.kept = kept;
+        this.filesAhead = filesAhead;
     }
 
     void remove(Call call, InodeId parent, Name name, boolean directory) {
@@ -80,10 +84,16 @@ final class NameRemovals {
         if (victim == null) {
             return vfs.names().tryLocal(List.of(command), bytesFirst, new AwaitedUse());
         }
-        boolean keeps =
-                mayKeep(victim) && (command.command() instanceof RenameCommand || kept.hasMissed());
+        if (victim.isRegular() && vfs.leases().covers(other, LeaseMode.WRITE)) {
+            filesAhead.beforeChange(call, victim.inode());
+        }
         CommandOutcome outcome;
         try (FileState locked = vfs.files().locked(call, victim.inode())) {
+            boolean mayBeLookedUp =
+                    command.command() instanceof RenameCommand
+                            || kept.hasMissed()
+                            || !isMadeHere(locked);
+            boolean keeps = mayKeep(victim) && mayBeLookedUp;
             boolean staysOpen = keeps || locked.handles.isOpen();
             boolean pinsNow = staysOpen && locked.handles.isPinUncertain();
             if (!staysOpen && otherMountsMayNeedUnsent(locked, victim)) {
@@ -123,8 +133,12 @@ final class NameRemovals {
      */
     private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
         boolean unsent = vfs.data().isDirty(victim.inode()) || state.hasUnsent();
+        return unsent && !isMadeHere(state);
+    }
+
+    private static boolean isMadeHere(FileState state) {
         OwnedFile file = state.ownedOrNull();
-        return unsent && (file == null || !file.isMadeHere);
+        return file != null && file.isMadeHere;
     }
 
     private void onRemovedLocally(Attributes victim, CommandOutcome outcome) {

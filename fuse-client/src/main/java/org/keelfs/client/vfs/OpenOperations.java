@@ -57,6 +57,9 @@ final class OpenOperations {
         if (truncates) {
             call.beforeWait();
         }
+        if (writes) {
+            ahead.beforeChange(call, inode);
+        }
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
         try (LeaseUse _ = reader.use(call, inode, mode, false)) {
             while (true) {

@@ -116,7 +116,7 @@ public final class Vfs implements FileSystem {
         this.names =
                 new NamespaceOperations(
                         vfs, namespace, kernelNames, reader, ahead, opens, adoption);
-        this.removals = new NameRemovals(vfs, names, writeBacks, adoption, kept);
+        this.removals = new NameRemovals(vfs, names, writeBacks, adoption, kept, ahead);
         this.xattrs = new XattrOperations(vfs, reader);
         this.recalls = new Recalls(vfs, kernelNames, writeBacks, adoption);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
@@ -358,6 +358,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
+        ahead.beforeChange(call, in(inode));
         // The kernel takes the answer to SETATTR even when a newer invalidation has overtaken
         // it.
         return new AttributesAnswer(out(attributes.set(call, in(inode), change)), 0);

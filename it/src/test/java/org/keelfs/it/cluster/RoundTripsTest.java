@@ -183,4 +183,18 @@ final class RoundTripsTest {
         double calls = callsForEach(1, read);
         assertTrue(calls < OTHERS, calls + " calls for each file");
     }
+
+    /** One by one, each file takes a call or more. */
+    @Test
+    void filesOfAnotherMountAreChangedAndRemovedTogether() {
+        String make = "mkdir theirs; for i in {100..299}; do echo hello > theirs/$i; done";
+        cluster.shell(make, SHELL).orThrow();
+        double calls = callsForEach(2, "chmod 600 theirs/*");
+        assertTrue(calls < OTHERS, calls + " calls for each chmod");
+        String modes = cluster.shell("stat -c %a theirs/* | uniq -c", SHELL).orThrow();
+        assertEquals("200 600", modes.strip());
+        calls = callsForEach(2, "rm -r theirs");
+        assertTrue(calls < OTHERS, calls + " calls for each removal");
+        cluster.shell("[ ! -e theirs ]", SHELL).orThrow();
+    }
 }
