@@ -33,6 +33,7 @@ final class KernelInvalidation {
             InodeId inode,
             LeaseEntry entry,
             LeaseMode keep) {
+        long servedBefore = entry.ioWhileRecalled();
         // The order matters: a closing handle first sets the mark, and then stops counting.
         boolean kept = target.mayFillPages(inode) || entry.kernelMayKeep;
         if (keep != LeaseMode.NONE) {
@@ -43,7 +44,7 @@ final class KernelInvalidation {
         }
         entry.kernelMayKeep = false;
         // The kernel always keeps something of a directory.
-        long served = kept || target.mayBeDirectory(inode) ? -1 : 0;
+        long served = kept || target.mayBeDirectory(inode) ? -1 : servedBefore;
         long beganNs = System.nanoTime();
         for (long now = entry.ioWhileRecalled(); now != served; now = entry.ioWhileRecalled()) {
             if (System.nanoTime() - beganNs > ROUNDS_NS) {

@@ -2,6 +2,7 @@ package org.keelfs.client.lease;
 
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -34,6 +35,12 @@ final class LeaseEntry implements AutoCloseable {
      */
     private static final long ANSWER_AFTER_FORGET_NS = 50_000_000;
 
+    /** A busy writer keeps a contended lease for this long after its recall. */
+    private static final long TURN_NS = 20_000_000;
+
+    /** A program in a loop comes back within this time. */
+    private static final long IDLE_NS = 300_000;
+
     private final RankedLock lock = new RankedLock("lease", 3);
 
     final Condition changed = lock.newCondition();
@@ -42,6 +49,9 @@ final class LeaseEntry implements AutoCloseable {
 
     /** Removed from the table. A thread that still has this entry must look the inode up again. */
     boolean forgotten;
+
+    /** End of the last use. */
+    private long usedNs;
 
     private volatile long contendedNs;
 
@@ -137,6 +147,7 @@ final class LeaseEntry implements AutoCloseable {
     private void endUse(boolean kernelIo) {
         try (LeaseEntry _ = lock()) {
             holder.endUse(kernelIo);
+            usedNs = System.nanoTime();
             if (holder.isIdle() || (!kernelIo && holder.isWithoutCalls())) {
                 changed.signalAll();
             }
@@ -178,6 +189,25 @@ final class LeaseEntry implements AutoCloseable {
                 changed.awaitUninterruptibly();
             }
             return holder.isReturning();
+        }
+    }
+
+    /**
+     * Lets a busy writer go on for a moment, if the lease goes from writer to writer. A move of the
+     * lease costs as much as a hundred small writes. Readers of other mounts do not wait for this.
+     */
+    void awaitEndOfTurn() {
+        long beganNs = System.nanoTime();
+        while (isContended() && isBusyWriter() && System.nanoTime() - beganNs < TURN_NS) {
+            LockSupport.parkNanos(IDLE_NS);
+        }
+    }
+
+    private boolean isBusyWriter() {
+        try (LeaseEntry _ = lock()) {
+            return holder.mode() == LeaseMode.WRITE
+                    && holder.keep() == LeaseMode.NONE
+                    && (!holder.isIdle() || System.nanoTime() - usedNs < IDLE_NS);
         }
     }
 

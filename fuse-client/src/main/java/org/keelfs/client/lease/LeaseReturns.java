@@ -111,6 +111,7 @@ public final class LeaseReturns {
     void giveBack(InodeId inode, LeaseEntry entry) {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
+        entry.awaitEndOfTurn();
         // A call may be opening the file for writing. READ must not stay in that case.
         if (!entry.awaitEndOfCalls()) {
             return;

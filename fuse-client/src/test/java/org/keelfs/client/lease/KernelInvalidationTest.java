@@ -6,10 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /** What the kernel may have of a file when its lease goes. */
 final class KernelInvalidationTest {
@@ -119,5 +121,22 @@ final class KernelInvalidationTest {
         kernel.before = Integer.MAX_VALUE;
         recall(LeaseMode.NONE);
         assertTrue(kernel.rounds < 100, kernel.rounds + " rounds of a millisecond");
+    }
+
+    /** The kernel has no pages of these writes, and an invalidation would make it miss a size. */
+    @Test
+    @Timeout(value = 10, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void aBusyWriterGetsOneTurnAndNoInvalidation() {
+        grant(LeaseMode.WRITE);
+        try (LeaseEntry _ = entry.lock()) {
+            entry.noteContended(LeaseGrant.newBuilder().setContended(true).build());
+            assertTrue(entry.holder.onRecall(1, LeaseMode.NONE));
+            assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
+        }
+        long beganNs = System.nanoTime();
+        entry.awaitEndOfTurn();
+        assertTrue(System.nanoTime() - beganNs >= 20_000_000);
+        KernelInvalidation.run(kernel, new NothingKept(), FILE, entry, LeaseMode.NONE);
+        assertEquals(0, kernel.rounds);
     }
 }
