@@ -200,6 +200,11 @@ final class LeaseQueues {
         }
     }
 
+    boolean isChangedByOthers(LeaseSession session, InodeId id) {
+        LeasedInode inode = inodes.get(id);
+        return inode != null && inode.isChanging(session);
+    }
+
     boolean isContended(InodeId id, long nowNs) {
         return contention.isContended(id, nowNs);
     }

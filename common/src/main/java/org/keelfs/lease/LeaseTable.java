@@ -269,6 +269,12 @@ public final class LeaseTable {
         queues.settle(nowNs, out);
     }
 
+    /** Whether a command of another session has this inode, until its {@link #onApplied}. */
+    public boolean isChangedByOthers(SessionId session, InodeId id) {
+        LeaseSession s = sessions.get(session);
+        return s != null && queues.isChangedByOthers(s, id);
+    }
+
     /** The last epoch that was drawn before the last eviction; 0 when there was none. */
     public long lastEviction() {
         return lastEviction;

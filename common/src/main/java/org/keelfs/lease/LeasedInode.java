@@ -96,7 +96,7 @@ final class LeasedInode {
     }
 
     /** Whether a command of another session is being applied. A read might then show old state. */
-    private boolean isChanging(LeaseSession session) {
+    boolean isChanging(LeaseSession session) {
         for (LeaseSession other : applying) {
             if (!other.id.equals(session.id)) {
                 return true;

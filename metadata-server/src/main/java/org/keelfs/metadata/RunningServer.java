@@ -196,7 +196,7 @@ public final class RunningServer implements AutoCloseable {
         var removals = new RemovalDriver(log, executor);
         var ends = new SessionEnds(log, executor, sessions, locks, removals);
         var neighbours = new Neighbours(log);
-        var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
+        var leases = new LeaseDriver(table, log, clock, ends, neighbours, executor);
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);

@@ -307,7 +307,8 @@ final class SubmitService {
 
     /** Step 3: write one log record. */
     private void apply(Batch batch, long token) {
-        boolean cuts = cutsChunk(batch);
+        boolean force =
+                cutsChunk(batch) || leases.isChangedByOthers(batch.session.id(), batch.needs);
         long lastInode = lastInode();
         var command =
                 new SubmitCommand(
@@ -318,7 +319,7 @@ final class SubmitService {
         var _ =
                 log.submit(command)
                         .thenComposeAsync(
-                                done -> forced(batch, done, cuts || lastInode != lastInode()),
+                                done -> forced(batch, done, force || lastInode != lastInode()),
                                 executor)
                         .whenCompleteAsync(
                                 (done, failure) -> onApplied(batch, token, done, failure),
@@ -334,14 +335,20 @@ final class SubmitService {
             long token,
             Submitted<List<CommandResult>> done,
             @Nullable Throwable failure) {
+        end(batch);
         if (failure == null) {
             batch.rpc.reply(reply(batch, done));
             dropLeasesOfRemoved(batch);
         } else {
             fail(batch, failure);
         }
-        end(batch);
-        leases.applied(token);
+        // Nothing depends on access times, so they keep no reader waiting.
+        if (failure == null
+                && batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR)) {
+            leases.logged(token, done.position());
+        } else {
+            leases.applied(token);
+        }
     }
 
     /** The mount forgets the lease of an inode that it has removed, and never returns it. */
@@ -380,7 +387,8 @@ final class SubmitService {
      * Waits until the record is on disk, for answers that a power cut must not undo. After a cut
      * through a chunk the mount erases bytes at the nodes: with its old size the file would show
      * zeros. After a grant of inode numbers the mount uses them: a second grant would give them to
-     * other files.
+     * other files. Behind a command of another session, a power cut could change the order of the
+     * two.
      *
      * <p>For an fsync(2) the force begins at once. The answer waits only for a quick disk: the
      * mount's next commands and lookups wait for this answer.

@@ -2,6 +2,7 @@ package org.keelfs.metadata.lease;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -15,6 +16,7 @@ import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcRequest;
@@ -28,8 +30,8 @@ public final class LeaseDriver implements LeaseEffects {
     /** The caller of a request, which continues when the needs are met. */
     public interface Waiter {
         /**
-         * @param token for {@link LeaseDriver#applied}. The waiter must call this when the needs
-         *     were CLEAR.
+         * @param token for {@link LeaseDriver#logged} or {@link LeaseDriver#applied}. The waiter
+         *     must call one when the needs were CLEAR.
          * @param leases one for each need, in the same order
          */
         void granted(long token, List<LeaseState> leases);
@@ -78,7 +80,12 @@ public final class LeaseDriver implements LeaseEffects {
      */
     private static final long STOOD_STILL_NS = 10_000_000_000L;
 
+    /** A command that a power cut could take back. */
+    private record Unforced(long token, long position) {}
+
     private final LeaseTable table;
+    private final MetadataLog log;
+    private final ArrayDeque<Unforced> unforced = new ArrayDeque<>();
     private final Clock clock;
     private final Port port;
     private final Neighbours neighbours;
@@ -98,10 +105,16 @@ public final class LeaseDriver implements LeaseEffects {
      * @param executor of the service; a new task runs after the current one
      */
     public LeaseDriver(
-            LeaseTable table, Clock clock, Port port, Neighbours neighbours, Executor executor) {
+            LeaseTable table,
+            MetadataLog log,
+            Clock clock,
+            Port port,
+            Neighbours neighbours,
+            Executor executor) {
         this.neighbours = neighbours;
         this.executor = executor;
         this.table = table;
+        this.log = log;
         this.clock = clock;
         this.port = port;
         this.tickedNs = clock.nanoTime();
@@ -124,6 +137,9 @@ public final class LeaseDriver implements LeaseEffects {
         table.onRequest(token, session, needs, answeredBefore, nowNs, this);
         drain();
         if (pending.containsKey(token)) {
+            if (isChangedByOthers(session, needs)) {
+                force();
+            }
             for (LeaseNeed need : needs) {
                 neighbours
                         .onWait(session, need, nowNs)
@@ -137,7 +153,37 @@ public final class LeaseDriver implements LeaseEffects {
         return neighbours.isWalking(session, clock.nanoTime());
     }
 
-    /** The command of this request is in the log, or never will be. */
+    /**
+     * The command of this request is in the log at this position. Other sessions get leases on its
+     * inodes only when it is forced (DESIGN, "Names").
+     */
+    public void logged(long token, long position) {
+        if (position <= log.forcedPosition()) {
+            applied(token);
+            return;
+        }
+        unforced.add(new Unforced(token, position));
+        if (!pending.isEmpty()) {
+            force();
+        }
+    }
+
+    /** Whether another session has a command on one of these inodes that may not be forced. */
+    public boolean isChangedByOthers(SessionId session, Collection<LeaseNeed> needs) {
+        return needs.stream().anyMatch(need -> table.isChangedByOthers(session, need.inode()));
+    }
+
+    private void force() {
+        var _ = log.force(log.appliedPosition()).thenRunAsync(this::endForced, executor);
+    }
+
+    private void endForced() {
+        while (!unforced.isEmpty() && unforced.getFirst().position <= log.forcedPosition()) {
+            applied(unforced.removeFirst().token);
+        }
+    }
+
+    /** The command of this request keeps no other session waiting any more. */
     public void applied(long token) {
         table.onApplied(token, clock.nanoTime(), this);
         drain();
@@ -234,6 +280,7 @@ public final class LeaseDriver implements LeaseEffects {
             judgesFromNs = now + STOOD_STILL_NS;
         }
         tickedNs = now;
+        endForced();
         for (Map.Entry<Long, Waiter> entry : List.copyOf(pending.entrySet())) {
             if (entry.getValue().isOver(now)) {
                 pending.remove(entry.getKey());
