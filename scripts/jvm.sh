@@ -43,7 +43,7 @@ jvm_flags() {
             ;;
         # About 60 MiB, and 1 kB for each inode under a lease (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
-        mount) JVM_FLAGS+=(-Xms384m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000) ;;
+        mount) JVM_FLAGS+=(-Xms384m -Xmx384m -Xmn64m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000) ;;
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
