@@ -22,8 +22,8 @@ final class ChunkEntry {
     private static final byte VERSION = 2;
     private static final int WORDS = RunWords.WORDS;
 
-    /** Estimated bytes of an entry besides its words. */
-    private static final int OVERHEAD_BYTES = 256;
+    /** Bytes of an entry besides its words: 330 were measured, and the collector needs room. */
+    private static final int OVERHEAD_BYTES = 512;
 
     final long chunk;
     @Nullable ReplicaState state;

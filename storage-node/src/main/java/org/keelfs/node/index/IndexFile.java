@@ -10,6 +10,7 @@ import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.CompressionType;
 import org.rocksdb.FlushOptions;
+import org.rocksdb.IndexType;
 import org.rocksdb.InfoLogLevel;
 import org.rocksdb.LRUCache;
 import org.rocksdb.Options;
@@ -30,6 +31,7 @@ final class IndexFile implements AutoCloseable {
 
     private static final int BLOOM_BITS = 10;
     private static final int OPEN_FILES_MAX = 64;
+    private static final int CACHE_SHARD_BITS = 2;
     private static final byte[] CHECKPOINT_KEY = {'m', 'c'};
     private static final byte[] FLOOR_KEY = {'m', 'f'};
     private static final byte CHUNK_PREFIX = 'c';
@@ -45,12 +47,15 @@ final class IndexFile implements AutoCloseable {
     }
 
     IndexFile(Path directory, long cacheBytes) throws IOException {
-        cache = new LRUCache(cacheBytes);
+        cache = new LRUCache(cacheBytes, CACHE_SHARD_BITS);
         bloom = new BloomFilter(BLOOM_BITS);
         var table = new BlockBasedTableConfig();
         table.setBlockCache(cache);
         table.setFilterPolicy(bloom);
         table.setCacheIndexAndFilterBlocks(true);
+        // A whole filter may not fit into a shard of the cache. Each lookup would read it again.
+        table.setIndexType(IndexType.kTwoLevelIndexSearch);
+        table.setPartitionFilters(true);
         options = new Options();
         options.setCreateIfMissing(true);
         options.setTableFormatConfig(table);
