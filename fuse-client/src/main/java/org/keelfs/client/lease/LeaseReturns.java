@@ -30,7 +30,7 @@ public final class LeaseReturns {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseReturns.class);
 
     /** Leases that are prepared at a time when the mount ends. */
-    private static final int LAST_RETURNS_MAX = 32;
+    private static final int LAST_RETURNS_MAX = 256;
 
     /** When the mount ends, it does not wait longer than this for a silent server. */
     private static final long LAST_ANSWER_S = 5;

@@ -1,10 +1,12 @@
 package org.keelfs.client.quorum;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentNavigableMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -89,7 +91,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /**
      * Open chunks, each with about 2.5 kB of heap. Above this limit idle ones are closed. A closed
-     * chunk that was written needs a fresh epoch for its next use.
+     * chunk that was written needs a fresh epoch for its next use under this lease.
      */
     private static final int OPEN_MAX = 16_384;
 
@@ -116,6 +118,12 @@ public final class ChunkIo implements AutoCloseable {
 
     /** In the order of files, so that forgetting a file costs only its own chunks. */
     private final ConcurrentNavigableMap<Place, ChunkState> chunks = new ConcurrentSkipListMap<>();
+
+    /**
+     * Closed first chunks of files, to be handed over with their leases. Otherwise the first reader
+     * of each small file would have to seal it. Guarded by itself.
+     */
+    private final Map<InodeId, WholeChunk> closed = new HashMap<>();
 
     /** Starts ticking. */
     public ChunkIo(
@@ -146,7 +154,18 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     private ChunkState state(Want want) {
-        return chunks.computeIfAbsent(new Place(want.inode, want.chunkIndex), ChunkState::new);
+        synchronized (closed) {
+            forgetClosed(want.inode, want.chunkIndex);
+            return chunks.computeIfAbsent(new Place(want.inode, want.chunkIndex), ChunkState::new);
+        }
+    }
+
+    private void forgetClosed(InodeId inode, long fromIndex) {
+        if (fromIndex == 0) {
+            synchronized (closed) {
+                closed.remove(inode);
+            }
+        }
     }
 
     /** The chunks {@code [first, end)} of a file. */
@@ -179,10 +198,16 @@ public final class ChunkIo implements AutoCloseable {
         }
     }
 
-    private void close(OpenChunk chunk) {
-        chunks.computeIfPresent(
-                new Place(chunk.inode(), chunk.index()),
-                (_, state) -> chunk.equals(state.open()) ? null : state);
+    void close(OpenChunk chunk) {
+        synchronized (closed) {
+            ChunkState state = chunks.get(new Place(chunk.inode(), chunk.index()));
+            if (state != null && chunk.equals(state.open()) && chunks.remove(state.place, state)) {
+                WholeChunk whole = chunk.index() == 0 ? chunk.close() : null;
+                if (whole != null) {
+                    closed.put(chunk.inode(), whole);
+                }
+            }
+        }
     }
 
     /** The answer to a want if it is known here, otherwise null. */
@@ -239,7 +264,7 @@ public final class ChunkIo implements AutoCloseable {
     public CompletableFuture<Integer> write(
             OpenChunk chunk, SectorRun run, Timestamp timestamp, @Nullable PayloadBuffer payload) {
         try {
-            if (chunk.stale() != 0 || chunk.grant().mode() != ChunkGrant.Mode.WRITE) {
+            if (chunk.grant().mode() != ChunkGrant.Mode.WRITE || !chunk.onWriting(run)) {
                 throw stale(chunk);
             }
             var round =
@@ -250,7 +275,7 @@ public final class ChunkIo implements AutoCloseable {
                             payload,
                             opener.times(config.attemptMs()));
             var driver = new RoundDriver<>(chunk, round);
-            chunk.onWriting(run);
+
             return opener.rounds()
                     .timed(RoundStatistics.Kind.WRITE, driver.start())
                     .whenComplete(
@@ -395,6 +420,7 @@ public final class ChunkIo implements AutoCloseable {
      */
     public void forgetChunks(InodeId inode, long first, long end) {
         chunks(inode, first, end).clear();
+        forgetClosed(inode, first);
     }
 
     /** The inode's lease is gone. Forgets its layouts and epochs. */
@@ -403,6 +429,7 @@ public final class ChunkIo implements AutoCloseable {
             chunks.remove(chunk.place, chunk);
             chunk.forget();
         }
+        forgetClosed(inode, 0);
     }
 
     /**
@@ -411,6 +438,9 @@ public final class ChunkIo implements AutoCloseable {
      */
     public List<WholeChunk> handOver(InodeId inode) {
         var whole = new ArrayList<WholeChunk>();
+        synchronized (closed) {
+            Optional.ofNullable(closed.get(inode)).ifPresent(whole::add);
+        }
         long untilNs = System.nanoTime() + LAST_ANSWERS_NS;
         for (OpenChunk chunk : openChunks(inode)) {
             while (chunk.awaitsAnswer() && System.nanoTime() - untilNs < 0) {

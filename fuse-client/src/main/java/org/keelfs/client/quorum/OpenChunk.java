@@ -20,6 +20,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.StampRun;
+import org.keelfs.register.WholeChunk;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
@@ -176,6 +177,18 @@ public class OpenChunk {
         }
     }
 
+    /**
+     * Ends all writes of this session in the epoch. Returns what the session may hand over later,
+     * or null.
+     */
+    synchronized @Nullable WholeChunk close() {
+        WholeChunk whole = writing.isEmpty() && !session().inDoubt() ? session().handOver() : null;
+        if (whole != null) {
+            endEpoch();
+        }
+        return whole;
+    }
+
     /** The lease is gone. A failed write is never repeated under another lease (R6). */
     void forget() {
         forgotten = true;
@@ -187,13 +200,19 @@ public class OpenChunk {
 
     /**
      * A write of this run is about to be sent. An epoch's key encrypts a limited number of sectors.
+     *
+     * @return false when the epoch has ended, and nothing may be sent
      */
-    synchronized void onWriting(SectorRun run) {
+    synchronized boolean onWriting(SectorRun run) {
+        if (stale() != 0) {
+            return false;
+        }
         writing.add(run);
         long sectors = session().sectorsWritten() + run.count();
         if (sectors >= shared.config().epochSectorsMax()) {
             endEpoch();
         }
+        return true;
     }
 
     synchronized void onWritten(SectorRun run) {
