@@ -14,6 +14,9 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
 import java.util.stream.Stream;
 import org.keelfs.it.cluster.Shell;
 
@@ -23,13 +26,15 @@ import org.keelfs.it.cluster.Shell;
  * round, so that noise of the machine affects all of them. SAME is another mount of the directory's
  * file system: this mount reads bytes that no cache has, and both mounts share files ({@link
  * SharedFiles}). Prints medians and their ratio to the first directory. Higher is better; "wrong"
- * stands for old bytes or lost lines. Needs fio.
+ * stands for old bytes or lost lines. Needs fio and sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);
     private static final int SMALL_FILES = 2_000;
     private static final int SMALL_BYTES = 4096;
     private static final int SECONDS = 5;
+    private static final int TRANSACTIONS = 500;
+    private static final int THREADS = 4;
 
     /** Runs once and returns a rate. */
     private interface Workload {
@@ -106,15 +111,19 @@ public final class DirectoryBench {
                 new Named("read 4 KiB random, O_DIRECT", "1/s", d -> randomRead(d, 1)),
                 new Named("read 4 KiB random, 4 jobs", "1/s", d -> randomRead(d, 4)),
                 new Named("write 4 KiB random, fdatasync each", "1/s", this::syncedWrite),
+                new Named("sqlite, synchronous=full", "tx/s", DirectoryBench::sqlite),
                 new Named("create 4 KiB files", "1/s", DirectoryBench::create),
+                new Named("create them in 4 threads", "1/s", DirectoryBench::createAtOnce),
                 new Named("stat, caches dropped", "1/s", d -> stat(d, true)),
                 new Named("stat, warm", "1/s", d -> stat(d, false)),
                 new Named("remove files", "1/s", DirectoryBench::remove),
-                shared("read files of the other mount", SharedFiles::read),
+                shared("read files of the other mount", files -> files.read(Duration.ZERO)),
+                shared("read them 10 s later", files -> files.read(Duration.ofSeconds(10))),
                 shared("list them with attributes", SharedFiles::list),
                 shared("overwrite them", SharedFiles::overwrite),
                 shared("remove them", SharedFiles::remove),
                 shared("append to one log in turn", SharedFiles::append),
+                shared("append to one log at once", SharedFiles::appendAtOnce),
                 shared("create in one directory at once", SharedFiles::create));
     }
 
@@ -211,6 +220,16 @@ public final class DirectoryBench {
         return fio(d, options).at("/write/iops").asDouble();
     }
 
+    private static double sqlite(Path d) throws IOException {
+        Files.deleteIfExists(d.resolve("db"));
+        String sql =
+                "pragma synchronous=full; create table t(a);"
+                        + "insert into t values(1);".repeat(TRANSACTIONS);
+        long start = System.nanoTime();
+        Shell.run(d, Map.of(), List.of("sqlite3", "db", sql), FIO_TIMEOUT).orThrow();
+        return perSecond(TRANSACTIONS, start);
+    }
+
     private static void dropCaches() throws IOException {
         Path file = Path.of("/proc/sys/vm/drop_caches");
         if (Files.isWritable(file)) {
@@ -234,6 +253,26 @@ public final class DirectoryBench {
             Files.write(small.resolve("f" + i), content);
         }
         return perSecond(SMALL_FILES, start);
+    }
+
+    /** Each thread has a directory of its own. */
+    private static double createAtOnce(Path d) throws IOException {
+        List<Callable<Double>> threads = new ArrayList<>();
+        for (int i = 0; i < THREADS; i++) {
+            Path own = Files.createDirectories(d.resolve("threads").resolve("t" + i));
+            threads.add(() -> create(own));
+        }
+        try (var pool = Executors.newFixedThreadPool(THREADS)) {
+            long start = System.nanoTime();
+            for (var done : pool.invokeAll(threads)) {
+                done.get();
+            }
+            return perSecond(THREADS * SMALL_FILES, start);
+        } catch (InterruptedException | ExecutionException e) {
+            throw new IOException(e);
+        } finally {
+            removeAll(d.resolve("threads"));
+        }
     }
 
     private static double stat(Path d, boolean cold) throws IOException {

@@ -11,11 +11,13 @@ import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Small files that one mount has just written and another one uses. Each workload returns a rate,
@@ -26,6 +28,7 @@ final class SharedFiles {
     private static final int FILES = 100;
     private static final int BYTES = 4096;
     private static final int APPENDS = 200;
+    private static final int LINES = 5_000;
     private static final int CREATES = 500;
 
     private final Path here;
@@ -61,8 +64,15 @@ final class SharedFiles {
         return files;
     }
 
-    double read() throws IOException {
+    /**
+     * @param pause between writing and reading
+     */
+    double read(Duration pause) throws IOException {
         byte[] content = make();
+        long untilNs = System.nanoTime() + pause.toNanos();
+        while (untilNs - System.nanoTime() > 0) {
+            LockSupport.parkNanos(untilNs - System.nanoTime());
+        }
         boolean right = true;
         long start = System.nanoTime();
         for (Path file : files(there)) {
@@ -123,6 +133,28 @@ final class SharedFiles {
         List<String> lines = Files.readAllLines(here.resolve("log"));
         boolean right = lines.size() == APPENDS && lines.getLast().equals("" + (APPENDS - 1));
         return right ? rate : Double.NaN;
+    }
+
+    /** Both mounts append to one log as fast as they can. */
+    double appendAtOnce() throws IOException {
+        DirectoryBench.removeAll(here);
+        Files.createDirectories(here);
+        long start = System.nanoTime();
+        var other = CompletableFuture.runAsync(() -> appendLines(there.resolve("log")));
+        appendLines(here.resolve("log"));
+        other.join();
+        double rate = rate(2 * LINES, start, true);
+        return Files.readAllLines(here.resolve("log")).size() == 2 * LINES ? rate : Double.NaN;
+    }
+
+    private static void appendLines(Path log) {
+        try (var out = appending(log)) {
+            for (int i = 0; i < LINES; i++) {
+                out.write(StandardCharsets.US_ASCII.encode(i + "\n"));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private static FileChannel appending(Path file) throws IOException {
