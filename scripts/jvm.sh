@@ -32,7 +32,7 @@ jvm_flags() {
     [ "$1" != mount ] || collector=-XX:+UseParallelGC
     JVM_FLAGS=("${JVM_ARGS[@]}" "$collector" -XX:-UsePerfData -XX:+ExitOnOutOfMemoryError
         -XX:ReservedCodeCacheSize=64m -Dio.netty.leakDetection.level=disabled
-        -Dio.netty.jfr.enabled=false)
+        -Dio.netty.jfr.enabled=false -XX:TrimNativeHeapInterval=10000)
     case "$1" in
         # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
         storage-node) JVM_FLAGS+=(-Xms96m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
@@ -41,9 +41,13 @@ jvm_flags() {
                 # The dashboard takes connections from browsers.
                 -Dsun.net.httpserver.maxReqTime=20 -Djdk.httpserver.maxConnections=300)
             ;;
-        # About 60 MiB, and 1 kB for each inode under a lease (inodes-max). C2 inlines half as much as by default: it
+        # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
-        mount) JVM_FLAGS+=(-Xms384m -Xmx384m -Xmn64m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000) ;;
+        mount)
+            JVM_FLAGS+=(-Xms384m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
+                # The young generation is always resident. The old one needs room for millions of small objects.
+                -Xmn48m -XX:+UseCompactObjectHeaders)
+            ;;
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
