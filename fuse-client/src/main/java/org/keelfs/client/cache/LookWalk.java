@@ -19,15 +19,17 @@ public final class LookWalk {
     private long known;
     private int row;
     private int files = 1;
+    private boolean asked;
 
     /**
      * The mount lacks the lease at this position. Returns the number of files to ask for, from this
-     * one on. The same again for the same position.
+     * one on. The same again for the same position, until {@link #onAsked}.
      */
     public synchronized int onMissed(long position) {
         if (position == missed) {
-            return files;
+            return asked ? 1 : files;
         }
+        asked = false;
         row = goesOn(position) ? row + 1 : 1;
         files = row <= ALONE ? 1 : Math.min(GROWTH * files, FILES_MAX);
         missed = position;
@@ -42,6 +44,7 @@ public final class LookWalk {
      */
     public synchronized void onAsked(long last, boolean useful) {
         known = Math.max(known, last);
+        asked = true;
         if (!useful) {
             row = 0;
             files = 1;

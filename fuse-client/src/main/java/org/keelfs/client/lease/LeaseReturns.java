@@ -161,14 +161,11 @@ public final class LeaseReturns {
      * before: only the first look knew what is in doubt.
      */
     private boolean isTaken(InodeId inode, LeaseEntry entry, ReturnLeaseRequest.Builder request) {
-        long generation = entry.generation();
-        request.setGeneration(generation);
+        ReturnLeaseRequest sent = request.setGeneration(entry.generation()).build();
         var taken = new AtomicBoolean();
         try {
             LeaseGrant left =
-                    queue.send(
-                                    request.build(),
-                                    reply -> taken.set(onReturned(inode, entry, generation, reply)))
+                    queue.send(sent, reply -> taken.set(onReturned(inode, entry, sent, reply)))
                             .getLease();
             boolean lessThanAsked =
                     WireModes.fromWire(request.getKeep()) != LeaseMode.NONE
@@ -183,8 +180,14 @@ public final class LeaseReturns {
     }
 
     private boolean onReturned(
-            InodeId inode, LeaseEntry entry, long generation, ReturnLeaseReply reply) {
-        return entry.onReturned(generation, reply.getLease(), () -> target.onReadKept(inode));
+            InodeId inode, LeaseEntry entry, ReturnLeaseRequest request, ReturnLeaseReply reply) {
+        LeaseGrant left = reply.getLease();
+        if (WireModes.fromWire(left.getMode()) == LeaseMode.WRITE) {
+            // The return was sent twice, and a grant in between was lost. The mount goes on with
+            // what it wanted to keep, as the kernel still has those pages.
+            left = left.toBuilder().setMode(request.getKeep()).build();
+        }
+        return entry.onReturned(request.getGeneration(), left, () -> target.onReadKept(inode));
     }
 
     private void maybeForget(InodeId inode, LeaseEntry entry) {

@@ -219,7 +219,7 @@ final class InodeReader {
 
     /** Caches an inode if this mount takes its lease. On the event loop. */
     void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
-        if (!isReadBesideWriters(grant)) {
+        if (!isUnaskedBesideWriters(grant)) {
             vfs.leases().onGrant(grant, () -> keepSettled(grant, answer.get()));
         }
     }
@@ -237,14 +237,17 @@ final class InodeReader {
     }
 
     /**
-     * Whether this is READ on a file that is open for writing here. The mount does not take this
-     * lease (DESIGN, "Leases"). A WRITE of the kernel that waits for its lease keeps a page locked,
-     * and the recall of READ would wait for this page.
+     * Whether this is a new lease on a file that is open for writing here. The mount takes only the
+     * WRITE that it has asked for (DESIGN, "Leases"). A WRITE of the kernel that waits for its own
+     * grant keeps a page locked, and the recall of this lease would wait for this page.
      */
-    private boolean isReadBesideWriters(LeaseGrant grant) {
+    private boolean isUnaskedBesideWriters(LeaseGrant grant) {
+        var inode = new InodeId(grant.getInode());
+        FileState state = vfs.files().ifPresent(inode);
         boolean read = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.READ;
-        FileState state = read ? vfs.files().ifPresent(new InodeId(grant.getInode())) : null;
-        return state != null && state.handles.isOpenForWriting();
+        return state != null
+                && state.handles.isOpenForWriting()
+                && (read || !vfs.leases().holds(inode, LeaseMode.WRITE));
     }
 
     /** A requested grant has come, with new attributes. On the event loop. */

@@ -54,4 +54,15 @@ class LookWalkTest {
         assertEquals(1, ask(10));
         assertEquals(4, ask(20));
     }
+
+    /** Another mount has taken this one file again. Its neighbours stay where they are. */
+    @Test
+    void theLastFileAgainAsksForNoOthers() {
+        var again = new LookWalk();
+        assertEquals(1, again.onMissed(1));
+        assertEquals(1, again.onMissed(2));
+        assertEquals(4, again.onMissed(3));
+        again.onAsked(6, true);
+        assertEquals(1, again.onMissed(3));
+    }
 }
