@@ -385,6 +385,8 @@ final class ReadService {
     private ReadDirectoryReply page(
             Session session, ReadDirectoryRequest request, LeaseState lease) {
         int count = count(request);
+        // Without the directory's lease a file may be so new that its maker has no grant yet.
+        boolean attributes = request.getAttributes() && lease.mode() != LeaseMode.NONE;
         try {
             return log.read(
                     tables -> {
@@ -402,8 +404,7 @@ final class ReadService {
                         int taken = 0;
                         for (EntryRow entry : entries) {
                             neighbours.onShown(lease.inode(), entry);
-                            DirectoryEntry shown =
-                                    entry(tables, session, entry, request.getAttributes());
+                            DirectoryEntry shown = entry(tables, session, entry, attributes);
                             reply.addEntries(shown);
                             taken++;
                             bytes += shown.getSerializedSize();
