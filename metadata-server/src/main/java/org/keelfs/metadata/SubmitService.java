@@ -308,7 +308,9 @@ final class SubmitService {
     /** Step 3: write one log record. */
     private void apply(Batch batch, long token) {
         boolean force =
-                cutsChunk(batch) || leases.isChangedByOthers(batch.session.id(), batch.needs);
+                cutsChunk(batch)
+                        || onlyPins(batch)
+                        || leases.isChangedByOthers(batch.session.id(), batch.needs);
         long lastInode = lastInode();
         var command =
                 new SubmitCommand(
@@ -367,6 +369,11 @@ final class SubmitService {
         }
         log.read(tables -> used.stream().filter(inode -> tables.inode(inode) == null).toList())
                 .forEach(inode -> leases.drop(batch.session.id(), inode));
+    }
+
+    /** The mount keeps an open file, because another mount may be about to remove it. */
+    private static boolean onlyPins(Batch batch) {
+        return batch.request.getCommandsList().stream().allMatch(c -> c.getPin().getPinned());
     }
 
     private boolean cutsChunk(Batch batch) {

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 
 /**
@@ -67,5 +68,18 @@ class ForcedBeforeSharedTest {
     @Test
     void aMountAloneWaitsForNoDisk() {
         assertTrue(forcedAfter(name -> lookAndLeave(a, name)) < ROUNDS);
+    }
+
+    /** Otherwise another mount's removal could be sent again first, and end the open file. */
+    @Test
+    void aPinForARecallIsForced() {
+        for (int i = 0; i < ROUNDS; i++) {
+            var pin = Command.newBuilder();
+            pin.getPinBuilder()
+                    .setInode(a.create(a.root, "f" + i).getInode().getInode())
+                    .setPinned(true);
+            var reply = a.submit(pin);
+            assertTrue(reply.getForcedPosition() >= reply.getPosition());
+        }
     }
 }
