@@ -68,6 +68,7 @@ final class OpenSession {
                 .setFirstSequence(first)
                 .addAllCommands(batch)
                 .setForce(force)
+                .setForgetsRemoved(true)
                 .setAcknowledgedSequence(commands.acknowledged())
                 .setServerIncarnation(incarnation)
                 .build();
