@@ -32,12 +32,20 @@ final class AttributeOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final int chunkBytes;
+    final Truncations truncations;
 
     AttributeOperations(VfsContext vfs, InodeReader reader, WriteBacks writeBacks, int chunkBytes) {
         this.vfs = vfs;
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
+        this.truncations = new Truncations(vfs.leases().operationTimeoutMs());
+    }
+
+    /** Attributes for the answer to GETATTR. */
+    Attributes get(Call call, InodeId inode) {
+        Attributes now = reader.attributes(call, inode);
+        return truncations.await(call, inode) ? reader.attributes(call, inode) : now;
     }
 
     Attributes set(Call call, InodeId inode, AttributeChange change) {
@@ -51,16 +59,38 @@ final class AttributeOperations {
         if (size < 0 || size > FileSize.MAX_BYTES) {
             throw new FsException(size < 0 ? Errno.EINVAL : Errno.EFBIG);
         }
-        try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, false)) {
-            Attributes known = reader.underLease(call, inode);
-            try (FileState state = vfs.files().locked(call, inode)) {
-                if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
-                    return reader.overlay(known);
-                }
-                call.beforeWait();
-                resize(state, size);
-                return apply(call, state, change);
+        try (LeaseUse use = vfs.leases().tryUse(inode, LeaseMode.WRITE, false)) {
+            if (use != null && kernelKnowsSize(inode)) {
+                return setSize(call, inode, size, change);
             }
+        }
+        return truncations.run(
+                call,
+                inode,
+                () -> {
+                    try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, false)) {
+                        return setSize(call, inode, size, change);
+                    }
+                });
+    }
+
+    private boolean kernelKnowsSize(InodeId inode) {
+        FileState state = vfs.files().ifPresent(inode);
+        OwnedFile file = state == null ? null : state.ownedOrNull();
+        return file != null && (file.isMadeHere || file.wasTruncated);
+    }
+
+    /** The caller uses the WRITE lease. */
+    private Attributes setSize(Call call, InodeId inode, long size, AttributeChange change) {
+        Attributes known = reader.underLease(call, inode);
+        try (FileState state = vfs.files().locked(call, inode)) {
+            state.owned().wasTruncated = true;
+            if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
+                return reader.overlay(known);
+            }
+            call.beforeWait();
+            resize(state, size);
+            return apply(call, state, change);
         }
     }
 

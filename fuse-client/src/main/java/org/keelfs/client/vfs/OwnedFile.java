@@ -18,6 +18,9 @@ final class OwnedFile {
     /** This mount has created the file and owned it since, so no other mount can have it open. */
     final boolean isMadeHere;
 
+    /** A truncation under this lease has told the size to the kernel. */
+    volatile boolean wasTruncated;
+
     private volatile long size;
 
     /** Sectors that the file uses at the nodes. */

@@ -351,14 +351,16 @@ public final class Vfs implements FileSystem {
     public AttributesAnswer getAttributes(Call call, InodeId inode) {
         kernelNames.awaitExpired(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
-        Attributes attributes = reader.attributes(call, in(inode));
-        latestLookups.onAttributes(call, in(inode), opens.isUnnamed(attributes));
-        return answer(attributes);
+        Attributes now = attributes.get(call, in(inode));
+        latestLookups.onAttributes(call, in(inode), opens.isUnnamed(now));
+        return answer(now);
     }
 
     @Override
     public AttributesAnswer setAttributes(Call call, InodeId inode, AttributeChange change) {
-        ahead.beforeChange(call, in(inode));
+        if (change.size() == null) {
+            ahead.beforeChange(call, in(inode));
+        }
         // The kernel takes the answer to SETATTR even when a newer invalidation has overtaken
         // it.
         return new AttributesAnswer(out(attributes.set(call, in(inode), change)), 0);
@@ -492,6 +494,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
+        attributes.truncations.onCall(call, in(inode));
         locks.close(call, in(inode), lockOwner);
         opens.flush(call, in(inode), handle);
     }
