@@ -137,14 +137,15 @@ final class SharedFiles {
 
     /** Both mounts append to one log as fast as they can. */
     double appendAtOnce() throws IOException {
-        DirectoryBench.removeAll(here);
         Files.createDirectories(here);
+        // A new name each time: some systems show a removed file for a while.
+        Path log = Files.createTempFile(here, "log", "");
         long start = System.nanoTime();
-        var other = CompletableFuture.runAsync(() -> appendLines(there.resolve("log")));
-        appendLines(here.resolve("log"));
+        var other = CompletableFuture.runAsync(() -> appendLines(there.resolve(log.getFileName())));
+        appendLines(log);
         other.join();
         double rate = rate(2 * LINES, start, true);
-        return Files.readAllLines(here.resolve("log")).size() == 2 * LINES ? rate : Double.NaN;
+        return Files.readAllLines(log).size() == 2 * LINES ? rate : Double.NaN;
     }
 
     private static void appendLines(Path log) {
@@ -163,14 +164,14 @@ final class SharedFiles {
 
     /** Both mounts make files in one directory at the same time. */
     double create() throws IOException {
-        DirectoryBench.removeAll(here);
-        Files.createDirectories(here);
+        Path directory = Files.createTempDirectory(Files.createDirectories(here), "both");
+        Path same = there.resolve(directory.getFileName());
         long start = System.nanoTime();
-        var other = CompletableFuture.runAsync(() -> create(there, "b"));
-        create(here, "a");
+        var other = CompletableFuture.runAsync(() -> create(same, "b"));
+        create(directory, "a");
         other.join();
         double rate = rate(2 * CREATES, start, true);
-        try (var names = Files.list(there)) {
+        try (var names = Files.list(same)) {
             return names.count() == 2 * CREATES ? rate : Double.NaN;
         }
     }
