@@ -60,6 +60,11 @@ final class OpenOperations {
         if (writes) {
             ahead.beforeChange(call, inode);
         }
+        if (writes
+                && (flags & (OpenFlags.APPEND | OpenFlags.TRUNCATE)) == 0
+                && (call.mayBlock() || vfs.leases().isContended(inode))) {
+            attributeOperations.truncations.expect(call, inode);
+        }
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
         try (LeaseUse _ = reader.use(call, inode, mode, false)) {
             while (true) {

@@ -5,7 +5,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
@@ -23,10 +25,18 @@ final class Truncations {
      */
     private static final long ON_ITS_WAY_MS = 50;
 
+    /** A truncation often follows open(2) within this time, with its waits for the lease. */
+    private static final long EXPECTED_MS = 300;
+
+    /** When this mount has the attributes, an expected truncation arrives within this time. */
+    private static final long ARRIVES_NS = 3_000_000;
+
     private record Truncation(int thread, CompletableFuture<Boolean> ended) {}
 
     /** The kernel sends one truncation of a file at a time. */
     private final ConcurrentHashMap<InodeId, Truncation> underWay = new ConcurrentHashMap<>();
+
+    private final ConcurrentHashMap<InodeId, Truncation> expected = new ConcurrentHashMap<>();
 
     private final long timeoutMs;
 
@@ -35,6 +45,16 @@ final class Truncations {
      */
     Truncations(long timeoutMs) {
         this.timeoutMs = timeoutMs;
+    }
+
+    /** A program opens a file that another mount may have changed, and may truncate it next. */
+    void expect(Call call, InodeId inode) {
+        var mine = new Truncation(call.pid(), new CompletableFuture<>());
+        expected.put(inode, mine);
+        var _ =
+                mine.ended
+                        .completeOnTimeout(true, EXPECTED_MS, TimeUnit.MILLISECONDS)
+                        .thenRun(() -> expected.remove(inode, mine));
     }
 
     /** Runs a truncation. */
@@ -54,7 +74,11 @@ final class Truncations {
 
     /** A thread that makes another call has taken the answer to its truncation. Never waits. */
     void onCall(Call call, InodeId inode) {
-        Truncation last = underWay.get(inode);
+        end(call, expected.get(inode));
+        end(call, underWay.get(inode));
+    }
+
+    private static void end(Call call, @Nullable Truncation last) {
         if (last != null && last.thread == call.pid()) {
             last.ended.complete(true);
         }
@@ -63,6 +87,11 @@ final class Truncations {
     /** Waits for the present truncation of this file. Returns false when there is none. */
     boolean await(Call call, InodeId inode) {
         onCall(call, inode);
+        if (expected.containsKey(inode) && !underWay.containsKey(inode)) {
+            // The kernel begins a truncation before this mount hears of it.
+            call.beforeWait();
+            LockSupport.parkNanos(ARRIVES_NS);
+        }
         Truncation other = underWay.get(inode);
         if (other == null) {
             return false;
