@@ -184,7 +184,7 @@ public final class LeaseReturns {
         LeaseGrant left = reply.getLease();
         if (WireModes.fromWire(left.getMode()) == LeaseMode.WRITE) {
             // The return was sent twice, and a grant in between was lost. The mount goes on with
-            // what it wanted to keep, as the kernel still has those pages.
+            // the mode of its request, as the kernel still has those pages.
             left = left.toBuilder().setMode(request.getKeep()).build();
         }
         return entry.onReturned(request.getGeneration(), left, () -> target.onReadKept(inode));
