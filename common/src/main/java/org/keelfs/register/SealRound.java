@@ -33,7 +33,7 @@ public class SealRound extends AskingRound<SealOutcome> {
     private final List<NodeId> joining;
 
     private final @Nullable Hint hint;
-    private final boolean copy;
+
     private final RoundTimes times;
     private final TreeMap<NodeId, Peer> peers = new TreeMap<>();
     private final RegisterRequest.Stamps stampsRequest;
@@ -54,45 +54,17 @@ public class SealRound extends AskingRound<SealOutcome> {
         @Nullable FixTransfer transfer;
     }
 
-    /**
-     * A seal that ends when a majority is sealed, and all that are not in the set in force.
-     *
-     * @param grant its set is the new one if the replica set changes (R9)
-     * @param voters the set in force, a majority of which promises
-     * @param copy whether the chunk begins with the contents of another one, which some replicas
-     *     may not have got: those that were never sealed are no source then
-     */
-    public SealRound(
-            ChunkGrant grant,
-            ReplicaSet voters,
-            @Nullable Hint hint,
-            RoundTimes times,
-            boolean copy) {
-        this(grant, voters, List.of(), hint, times, copy);
-    }
-
-    /**
-     * To mend replicas as well.
-     *
-     * @param whole members that also have to be sealed before the chunk is OPEN, beyond a majority
-     */
-    public SealRound(
-            ChunkGrant grant,
-            ReplicaSet voters,
-            List<NodeId> whole,
-            @Nullable Hint hint,
-            RoundTimes times,
-            boolean copy) {
-        super(times);
-        this.copy = copy;
-        this.grant = grant;
-        this.voters = voters;
+    /** A seal that ends when a majority is sealed, and all members that the plan requires. */
+    public SealRound(SealPlan plan) {
+        super(plan.times());
+        this.grant = plan.grant();
+        this.voters = plan.voters();
         this.joining =
                 grant.set().nodes().stream()
-                        .filter(node -> !voters.contains(node) || whole.contains(node))
+                        .filter(node -> !voters.contains(node) || plan.whole().contains(node))
                         .toList();
-        this.hint = hint;
-        this.times = times;
+        this.hint = plan.hint();
+        this.times = plan.times();
         this.stampsRequest =
                 new RegisterRequest.Stamps(grant.chunk(), grant.epoch(), grant.whole());
         voters.nodes().forEach(node -> peers.put(node, new Peer()));
@@ -236,11 +208,8 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     /** Whether these promises settle what the chunk contains. */
-    private boolean suffices(List<NodeId> promised) {
-        // A copy begins with contents that a replica without a seal does not have. Every majority
-        // has a replica that can take them from the origin.
-        return promised.size() >= voters.majority()
-                && (!copy || promised.stream().anyMatch(node -> sealedOf(node) > 0));
+    protected boolean suffices(List<NodeId> promised) {
+        return promised.size() >= voters.majority();
     }
 
     /** Who promised, without the silent where a majority remains. */
@@ -436,7 +405,8 @@ public class SealRound extends AskingRound<SealOutcome> {
         return peer;
     }
 
-    private long sealedOf(NodeId node) {
+    /** The last epoch in which a node that has promised was sealed; 0: none. */
+    final long sealedOf(NodeId node) {
         var promise = peer(node).promise;
         Invariant.check(promise != null, "%s promised", node);
         return promise.sealed();

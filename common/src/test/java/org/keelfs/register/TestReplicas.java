@@ -239,7 +239,7 @@ public final class TestReplicas {
     }
 
     SealRound sealRound(ChunkGrant grant, Hint hint) {
-        return new SealRound(grant, grant.set(), hint, times(), false);
+        return new SealRound(new SealPlan(grant, grant.set(), hint, times()));
     }
 
     /** The change in sectors with data that a write was answered with. */

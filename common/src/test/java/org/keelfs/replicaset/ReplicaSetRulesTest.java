@@ -21,6 +21,7 @@ import org.keelfs.register.QuorumLost;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.TestReplicas;
@@ -107,7 +108,7 @@ class ReplicaSetRulesTest {
 
         private SealOutcome change() {
             var grant = new ChunkGrant(CHUNK, 6, changed, WHOLE, Mode.READ, new SessionId(7));
-            return four.run(new SealRound(grant, old, null, times(), false));
+            return four.run(new SealRound(new SealPlan(grant, old, null, times())));
         }
 
         /** Otherwise the new set would have one replica less than it counts. */

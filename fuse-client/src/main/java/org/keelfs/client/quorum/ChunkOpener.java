@@ -21,11 +21,13 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
+import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
 import org.keelfs.register.Hint;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.WholeChunk;
@@ -299,13 +301,9 @@ final class ChunkOpener {
             return;
         }
         Hint hint = layout.hasHint() ? RegisterCodec.decode(layout.getHint()) : null;
-        var round =
-                new SealRound(
-                        chunk.grant(),
-                        chunk.grant().set(),
-                        hint,
-                        times(config.attemptMs()),
-                        layout.getCopy());
+        var plan =
+                new SealPlan(chunk.grant(), chunk.grant().set(), hint, times(config.attemptMs()));
+        SealRound round = layout.getCopy() ? new CopySeal(plan) : new SealRound(plan);
         var driver = new RoundDriver<>(chunk, round);
         guard(
                 opening,

@@ -9,6 +9,7 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WholeChunk;
 
@@ -137,9 +138,11 @@ final class SimHealing {
         if (!grant.set().equals(from)) {
             return cluster.rules.setChange(grant, from, cluster.times());
         }
-        return cluster.healed()
-                ? cluster.rules.mend(grant, cluster.times(), opens)
-                : cluster.rules.seal(grant, from, null, cluster.times(), opens);
+        SealPlan plan =
+                cluster.healed()
+                        ? cluster.rules.mend(grant, cluster.times())
+                        : new SealPlan(grant, from, null, cluster.times());
+        return opens ? cluster.rules.sealCopy(plan) : cluster.rules.seal(plan);
     }
 
     private void commit(

@@ -15,6 +15,7 @@ import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.Membership;
 import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.WholeChunk;
 
 /** The chunk as a {@link SimClient} knows it. Opens the chunk as client.quorum does. */
@@ -186,10 +187,11 @@ final class SimOpener {
     private void seal(SimLayout of, ChunkRow row) {
         var held = grant(row);
         boolean copy = row.origin() != null;
+        var plan = new SealPlan(held, held.set(), of.hint(), cluster.times());
         var session = client.session();
         var _ =
                 client.run(
-                        cluster.rules.seal(held, held.set(), of.hint(), cluster.times(), copy),
+                        copy ? cluster.rules.sealCopy(plan) : cluster.rules.seal(plan),
                         null,
                         outcome -> {
                             if (!session.equals(client.session())) {

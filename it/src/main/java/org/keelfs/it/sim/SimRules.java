@@ -13,8 +13,8 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
+import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.Hint;
 import org.keelfs.register.Membership;
 import org.keelfs.register.ReadPlan;
 import org.keelfs.register.RegisterReply;
@@ -25,6 +25,7 @@ import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SharedReadRound;
 import org.keelfs.register.WholeChunk;
@@ -108,13 +109,12 @@ public class SimRules {
         return new SimSession(parts);
     }
 
-    public SealRound seal(
-            ChunkGrant grant,
-            ReplicaSet voters,
-            @Nullable Hint hint,
-            RoundTimes times,
-            boolean copy) {
-        return new SealRound(grant, voters, hint, times, copy);
+    public SealRound seal(SealPlan plan) {
+        return new SealRound(plan);
+    }
+
+    public SealRound sealCopy(SealPlan plan) {
+        return new CopySeal(plan);
     }
 
     public CatchUp catchUp(ChunkSession session, NodeId target, RoundTimes times) {
@@ -162,13 +162,12 @@ public class SimRules {
     }
 
     /** Brings all replicas to the same contents. */
-    public SealRound mend(ChunkGrant grant, RoundTimes times, boolean copy) {
-        var set = grant.set();
-        return new SealRound(grant, set, set.nodes(), null, times, copy);
+    public SealPlan mend(ChunkGrant grant, RoundTimes times) {
+        return new SealPlan(grant, grant.set(), grant.set().nodes(), null, times);
     }
 
     /** Seals the chunk on a new replica set, which is committed afterwards. */
     public SealRound setChange(ChunkGrant grant, ReplicaSet from, RoundTimes times) {
-        return new SealRound(grant, from, null, times, false);
+        return new SealRound(new SealPlan(grant, from, null, times));
     }
 }

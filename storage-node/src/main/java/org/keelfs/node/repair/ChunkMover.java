@@ -29,12 +29,14 @@ import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreFailedException;
 import org.keelfs.node.store.StoredSectors;
 import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.CopySeal;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
@@ -171,7 +173,8 @@ public final class ChunkMover implements AutoCloseable {
         long limitNs = whole.isEmpty() ? SEAL_NS : MEND_NS;
         var times = new RoundTimes(ATTEMPT_NS, System.nanoTime() + limitNs);
         var voters = new ReplicaSet(nodes(order.getFromList()));
-        var round = new SealRound(grant, voters, whole, null, times, order.getCopy());
+        var plan = new SealPlan(grant, voters, whole, null, times);
+        SealRound round = order.getCopy() ? new CopySeal(plan) : new SealRound(plan);
         SealOutcome outcome = new RoundCaller<SealOutcome>(calls).run(round);
         if (!(outcome instanceof SealOutcome.Opened opened)) {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);

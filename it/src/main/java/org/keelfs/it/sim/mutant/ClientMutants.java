@@ -13,12 +13,12 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.Hint;
 import org.keelfs.register.ReadPlan;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SharedReadRound;
 import org.keelfs.register.SharedWriteRound;
@@ -179,13 +179,8 @@ final class ClientMutants {
     /** OPEN after the first INSTALL. */
     static final class OpensEarly extends SimRules {
         @Override
-        public SealRound seal(
-                ChunkGrant grant,
-                ReplicaSet voters,
-                @Nullable Hint hint,
-                RoundTimes times,
-                boolean copy) {
-            return new SealRound(grant, voters, hint, times, copy) {
+        public SealRound seal(SealPlan plan) {
+            return new SealRound(plan) {
                 @Override
                 protected int openingQuorum() {
                     return 1;

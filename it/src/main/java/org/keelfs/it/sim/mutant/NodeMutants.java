@@ -8,13 +8,10 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.model.ChunkId;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
-import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.Digest;
 import org.keelfs.register.DropOutcome;
-import org.keelfs.register.Hint;
 import org.keelfs.register.Membership;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -23,7 +20,7 @@ import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
-import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SectorHash;
 import org.keelfs.register.StampRun;
@@ -307,13 +304,8 @@ final class NodeMutants {
         }
 
         @Override
-        public SealRound seal(
-                ChunkGrant grant,
-                ReplicaSet voters,
-                @Nullable Hint hint,
-                RoundTimes times,
-                boolean copy) {
-            return new SealRound(grant, voters, hint, times, false);
+        public SealRound sealCopy(SealPlan plan) {
+            return new SealRound(plan);
         }
     }
 }

@@ -13,6 +13,7 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.Hint;
 import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WholeChunk;
 
@@ -25,14 +26,10 @@ final class ServerMutants {
         private @Nullable Hint last;
 
         @Override
-        public SealRound seal(
-                ChunkGrant grant,
-                ReplicaSet voters,
-                @Nullable Hint hint,
-                RoundTimes times,
-                boolean copy) {
-            last = hint == null ? last : hint;
-            return new SealRound(grant, voters, last, times, copy);
+        public SealRound seal(SealPlan plan) {
+            last = plan.hint() == null ? last : plan.hint();
+            return new SealRound(
+                    new SealPlan(plan.grant(), plan.voters(), plan.whole(), last, plan.times()));
         }
     }
 
@@ -71,13 +68,8 @@ final class ServerMutants {
         }
 
         @Override
-        public SealRound seal(
-                ChunkGrant grant,
-                ReplicaSet voters,
-                @Nullable Hint hint,
-                RoundTimes times,
-                boolean copy) {
-            return new SealRound(grant, voters, hint, times, copy) {
+        public SealRound seal(SealPlan plan) {
+            return new SealRound(plan) {
                 @Override
                 protected boolean sealedByAnother() {
                     return false;
@@ -118,7 +110,7 @@ final class ServerMutants {
     static final class CommitsBeforeInstall extends SimRules {
         @Override
         public SealRound setChange(ChunkGrant grant, ReplicaSet from, RoundTimes times) {
-            return new SealRound(grant, from, null, times, false) {
+            return new SealRound(new SealPlan(grant, from, null, times)) {
                 @Override
                 protected int openingQuorum() {
                     return 0;
@@ -135,8 +127,8 @@ final class ServerMutants {
     /** Replicas are mended only as far as a majority needs it. */
     static final class MendsMajority extends SimRules {
         @Override
-        public SealRound mend(ChunkGrant grant, RoundTimes times, boolean copy) {
-            return new SealRound(grant, grant.set(), null, times, copy);
+        public SealPlan mend(ChunkGrant grant, RoundTimes times) {
+            return new SealPlan(grant, grant.set(), null, times);
         }
     }
 

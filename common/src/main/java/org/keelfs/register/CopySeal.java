@@ -1,0 +1,20 @@
+package org.keelfs.register;
+
+import java.util.List;
+import org.keelfs.model.NodeId;
+
+/**
+ * The first seal of a copy of a frozen chunk (docs/decisions/0070). A copy begins with the contents
+ * of its origin, and a replica without a seal does not have them. So this round waits for a replica
+ * that has copied the origin. Every majority has one that can.
+ */
+public final class CopySeal extends SealRound {
+    public CopySeal(SealPlan plan) {
+        super(plan);
+    }
+
+    @Override
+    protected boolean suffices(List<NodeId> promised) {
+        return super.suffices(promised) && promised.stream().anyMatch(node -> sealedOf(node) > 0);
+    }
+}
