@@ -30,8 +30,10 @@ public record MountConfig(
                         max = 1L << 40)
                 long cleanCacheBytes,
         @Setting(
-                        doc = "Read-ahead of the kernel, KiB; needs root, 0 leaves the system's",
-                        value = "4096",
+                        doc =
+                                "Read-ahead of the kernel, KiB; needs root, 0 leaves the system's."
+                                        + " A mapped page that is missing costs a read of this size",
+                        value = "0",
                         max = 1_048_576)
                 int readAheadKb,
         @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
