@@ -57,9 +57,7 @@ final class DownCommand implements Callable<Integer> {
         }
         var cluster = new LocalCluster(directory.toRealPath(), 0);
         try (var _ = cluster.lock()) {
-            if (Files.exists(cluster.pid("train.pid"))) {
-                cluster.train("--end");
-            }
+
             stop(cluster, new LocalProcesses(cluster, Map.of()));
             if (purge) {
                 purge(cluster.directory());

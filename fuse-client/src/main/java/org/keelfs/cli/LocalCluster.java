@@ -124,17 +124,15 @@ final class LocalCluster {
     }
 
     /**
-     * Starts or ends the training that makes later starts quicker.
-     *
-     * @param option of scripts/train
+     * Makes the caches with which JVMs are fast from their start, unless this build has them. A
+     * cluster that is in use does not wait for this: programs may be waiting for the part that is
+     * to start.
      */
-    void train(String option) throws IOException, InterruptedException {
-        String script = Path.of(Keelfs.LAUNCHER).resolveSibling("train").toString();
-        int _ =
-                new ProcessBuilder(script, option, pid("train.pid").toString())
-                        .inheritIO()
-                        .start()
-                        .waitFor();
+    void train() throws IOException, InterruptedException {
+        if (files().names("mount").stream().noneMatch(name -> Files.exists(pid(name + ".pid")))) {
+            String script = Path.of(Keelfs.LAUNCHER).resolveSibling("train").toString();
+            int _ = new ProcessBuilder(script, "--if-needed").inheritIO().start().waitFor();
+        }
     }
 
     // ---- settings ----

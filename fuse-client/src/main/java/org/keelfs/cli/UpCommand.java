@@ -87,9 +87,7 @@ final class UpCommand implements Callable<Integer> {
         try (var _ = cluster.lock()) {
             missing = start(cluster);
         }
-        if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
-            cluster.train("--behind");
-        }
+
         if (foreground) {
             stay(cluster.directory());
         }
@@ -106,6 +104,9 @@ final class UpCommand implements Callable<Integer> {
         cluster.makeDirectories();
         cluster.remember(size);
         Path password = cluster.password(System.getenv("KEELFS_PASSWORD_FILE"));
+        if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
+            cluster.train();
+        }
         cluster.makeCertificates(size.nodes());
         cluster.configure(size, racks);
         Map<String, String> environment =

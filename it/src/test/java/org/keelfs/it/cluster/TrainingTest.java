@@ -2,7 +2,6 @@ package org.keelfs.it.cluster;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -20,8 +19,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The training that scripts/up starts beside the cluster (docs/decisions/0060): the mount does not
- * wait for it, and scripts/down leaves nothing of it.
+ * The training that scripts/up runs before the first cluster of a build (docs/decisions/0060)
+ * leaves nothing behind, however it ends.
  */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class TrainingTest {
@@ -46,12 +45,24 @@ final class TrainingTest {
         cluster.close();
     }
 
-    /** Up, and the cluster that is trained with has a process. */
-    private void startTraining() {
-        String said = cluster.up();
-        assertTrue(said.contains("Keelfs is up"), said);
-        assertEquals(List.of(cluster.mount()), cluster.mounted());
-        Cluster.await(BEGUN, "training", () -> Files.exists(part("metadata1.pid")));
+    /**
+     * Starts up, and sends a signal to the training when the cluster of the training has a process.
+     */
+    private void signalTraining(String signal) throws IOException {
+        Files.deleteIfExists(part("metadata1.pid"));
+        String script =
+                """
+     set -m
+     '%s' --dir '%s' --nodes 1 >/dev/null 2>&1 &
+     until [ -e '%s' ]; do sleep 0.1; done
+     kill -%s -- -$!
+     wait
+     flock '%s/lock' true
+     """;
+        Path up = Path.of(System.getProperty("keelfs.root", "."), "scripts/up").toAbsolutePath();
+        String filled =
+                script.formatted(up, cluster.directory(), part("metadata1.pid"), signal, caches);
+        Shell.run(directory, cluster.environment(), List.of("bash", "-c", filled), BEGUN).orThrow();
     }
 
     private Path part(String pidFile) {
@@ -88,24 +99,16 @@ final class TrainingTest {
     }
 
     @Test
-    void downRightAfterUpEndsTheTraining() throws IOException {
-        startTraining();
-        assertFalse(trained().isEmpty());
-        cluster.down();
+    void anInterruptedUpEndsTheTraining() throws IOException {
+        signalTraining("TERM");
         assertNothingIsLeft();
     }
 
     @Test
-    void downTakesAwayWhatAKilledTrainingLeft() throws IOException {
-        startTraining();
-        String trainer = Files.readString(cluster.directory().resolve("pid/train.pid")).strip();
-        ProcessHandle.of(Long.parseLong(trainer)).orElseThrow().destroyForcibly();
-        Cluster.await(
-                Duration.ofSeconds(10),
-                "the trainer to be gone",
-                () -> !Files.exists(Path.of("/proc", trainer)));
+    void theNextUpTakesAwayWhatAKilledTrainingLeft() throws IOException {
+        signalTraining("KILL");
         assertFalse(trained().isEmpty());
-        cluster.down();
+        signalTraining("TERM");
         assertNothingIsLeft();
     }
 }
