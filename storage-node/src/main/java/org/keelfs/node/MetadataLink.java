@@ -52,6 +52,11 @@ final class MetadataLink implements AutoCloseable {
     /** Used while chunks are dropped: the server orders some thousands at a time. */
     private static final long DROPPING_HEARTBEAT_MS = 100;
 
+    /**
+     * Fewer orders in an answer are no reason to hurry: programs remove some files all the time.
+     */
+    private static final int MANY_DROPS = 32;
+
     /** Used by a full node: the server places no chunk there before it hears of free space. */
     private static final long FULL_HEARTBEAT_MS = 500;
 
@@ -91,7 +96,7 @@ final class MetadataLink implements AutoCloseable {
     /** Of the last revocation that this node knows. */
     private long revokedMs;
 
-    /** The last answer ordered chunks to be dropped, so there may be more. */
+    /** The last answer ordered many chunks to be dropped, so there may be more. */
     private boolean dropping;
 
     /**
@@ -262,7 +267,7 @@ final class MetadataLink implements AutoCloseable {
         learn(reply.getRevocationsList());
         drops.onTold(dropped);
         drops.onDrops(reply.getDropsList());
-        dropping = reply.getDropsCount() > 0;
+        dropping = reply.getDropsCount() >= MANY_DROPS;
     }
 
     private void learn(List<Revocation> revocations) {

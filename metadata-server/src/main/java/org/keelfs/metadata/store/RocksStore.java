@@ -74,6 +74,12 @@ public final class RocksStore implements AutoCloseable {
      */
     private static final int CACHE_SHARD_BITS = 2;
 
+    /** About 10,000 rows. A search steps over these in a millisecond. */
+    private static final long QUEUE_BUFFER_BYTES = 512 << 10;
+
+    private static final int QUEUE_BUFFERS_MAX = 32;
+    private static final int QUEUE_FILES_MAX = 200;
+
     /** Key in the default family. Its value is the number of records up to this one. */
     private static final byte[] RECORDS = {'r'};
 
@@ -96,7 +102,11 @@ public final class RocksStore implements AutoCloseable {
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
         descriptors.add(new ColumnFamilyDescriptor(RocksDB.DEFAULT_COLUMN_FAMILY, familyOptions));
         for (Family family : Family.values()) {
-            descriptors.add(new ColumnFamilyDescriptor(family.columnFamilyName(), familyOptions));
+            boolean queue = family == Family.GARBAGE || family == Family.REMOVAL;
+            descriptors.add(
+                    new ColumnFamilyDescriptor(
+                            family.columnFamilyName(),
+                            queue ? queueOptions(familyOptions) : familyOptions));
         }
         try {
             checkHistory(directory);
@@ -227,6 +237,23 @@ public final class RocksStore implements AutoCloseable {
                         .setMemtableWholeKeyFiltering(true)
                         .setCompressionType(CompressionType.LZ4_COMPRESSION)
                         .setLevelCompactionDynamicLevelBytes(true));
+    }
+
+    /**
+     * For tables whose rows are soon deleted, and that are searched from their start all the time.
+     * A search steps over each deleted row until RocksDB has compacted it. So these tables are
+     * compacted early.
+     */
+    private ColumnFamilyOptions queueOptions(ColumnFamilyOptions others) {
+        return own(
+                new ColumnFamilyOptions(others)
+                        .setWriteBufferSize(QUEUE_BUFFER_BYTES)
+                        .setMaxWriteBufferNumber(QUEUE_BUFFERS_MAX)
+                        .setLevel0FileNumCompactionTrigger(1)
+                        // A compaction of another table may be in the way. Commands must not wait
+                        // for that.
+                        .setLevel0SlowdownWritesTrigger(QUEUE_FILES_MAX)
+                        .setLevel0StopWritesTrigger(2 * QUEUE_FILES_MAX));
     }
 
     /** The committed state at each call. Changes throw. */

@@ -1,20 +1,26 @@
 package org.keelfs.metadata.store;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkPlace;
 import org.keelfs.namespace.EntryRow;
+import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.XattrRow;
 import org.keelfs.tables.StoredTables;
@@ -97,5 +103,44 @@ class RocksStoreTest {
                         .map(x -> x.name() + "=" + x.value().length)
                         .toList(),
                 tables.placesFrom(inode, Integer.MAX_VALUE - 6L + from, limit));
+    }
+
+    /**
+     * Each heartbeat looks for garbage. RocksDB steps over deleted rows until it has compacted
+     * them.
+     */
+    @Test
+    void deletedGarbageDoesNotSlowDownTheSearchForMore() {
+        var replicas = new ReplicaSet(List.of(new NodeId(1)));
+        try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+            forEachChunk(store, (t, id) -> t.putGarbage(new GarbageRow(id, false, 0, 1, replicas)));
+            long allNs = quickest(() -> store.read(t -> t.garbageAfter(0, Integer.MAX_VALUE)));
+            forEachChunk(store, Tables::deleteGarbage);
+            await().until(
+                            () -> quickest(() -> store.read(t -> t.garbageAfter(0, 1))),
+                            ns -> ns < allNs / 20);
+        }
+    }
+
+    private static void forEachChunk(RocksStore store, BiConsumer<Tables, ChunkId> change) {
+        for (long next = 1; next < 300_000; next += 1_000) {
+            var ids = LongStream.range(next, next + 1_000).mapToObj(ChunkId::new);
+            var _ =
+                    store.change(
+                            t -> {
+                                ids.forEach(id -> change.accept(t, id));
+                                return t;
+                            });
+        }
+    }
+
+    private static long quickest(Runnable read) {
+        long bestNs = Long.MAX_VALUE;
+        for (int i = 0; i < 3; i++) {
+            long beganNs = System.nanoTime();
+            read.run();
+            bestNs = Math.min(bestNs, System.nanoTime() - beganNs);
+        }
+        return bestNs;
     }
 }
