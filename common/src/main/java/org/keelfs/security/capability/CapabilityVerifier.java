@@ -16,13 +16,14 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 public final class CapabilityVerifier {
     private static final CapabilityVerdict EXPIRED = new CapabilityVerdict.Expired();
 
-    private volatile Map<Integer, byte[]> keys = Map.of();
+    /** Each is guarded by itself. Making one costs more than a check. */
+    private volatile Map<Integer, Mac> keys = Map.of();
 
     /** Replaces the keys by those of the last registration or heartbeat. */
     public void useKeys(List<NodeKey> nodeKeys) {
-        var next = new HashMap<Integer, byte[]>();
+        var next = new HashMap<Integer, Mac>();
         for (NodeKey key : nodeKeys) {
-            next.put(key.getKeyId(), key.getKey().toByteArray());
+            next.put(key.getKeyId(), CapabilityKeys.mac(key.getKey().toByteArray()));
         }
         keys = next;
     }
@@ -36,14 +37,16 @@ public final class CapabilityVerifier {
      */
     public CapabilityVerdict verify(
             SignedCapability signed, Predicate<ByteString> isSubject, long serverTimeMs) {
-        byte[] key = keys.get(signed.getKeyId());
-        if (key == null) {
+        Mac mac = keys.get(signed.getKeyId());
+        if (mac == null) {
             return EXPIRED;
         }
-        Mac mac = CapabilityKeys.mac(key);
         ByteString encoded = signed.getCapability();
-        mac.update(encoded.asReadOnlyByteBuffer());
-        if (!MessageDigest.isEqual(mac.doFinal(), signed.getMac().toByteArray())) {
+        byte[] right;
+        synchronized (mac) {
+            right = mac.doFinal(encoded.toByteArray());
+        }
+        if (!MessageDigest.isEqual(right, signed.getMac().toByteArray())) {
             return new CapabilityVerdict.Invalid("signature does not match");
         }
         Capability capability;

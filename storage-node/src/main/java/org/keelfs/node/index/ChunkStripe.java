@@ -22,6 +22,9 @@ final class ChunkStripe {
     private final LinkedHashMap<Long, ChunkEntry> entries = new LinkedHashMap<>(16, 0.75f, true);
     private long bytes;
 
+    /** The chunk that the table did not have at the last look. A first write looks three times. */
+    private long absent = -1;
+
     ChunkStripe(IndexFile file, long bytesMax) {
         this.file = file;
         this.bytesMax = bytesMax;
@@ -31,8 +34,9 @@ final class ChunkStripe {
     ChunkEntry entry(long chunk) {
         var entry = entries.get(chunk);
         if (entry == null) {
-            entry = file.load(chunk);
+            entry = chunk == absent ? null : file.load(chunk);
             if (entry == null) {
+                absent = chunk;
                 return new ChunkEntry(chunk);
             }
             keep(entry);
@@ -50,6 +54,7 @@ final class ChunkStripe {
     }
 
     private void keep(ChunkEntry entry) {
+        absent = -1;
         entries.put(entry.chunk, entry);
         recount(entry);
         // Unchanged entries can be evicted at any time.
