@@ -15,6 +15,8 @@ import org.keelfs.base.Invariant;
 public final class LeaseHolder {
     private enum Phase {
         HELD,
+        /** Recalled, but still used as if it were not. */
+        LAST_TURN,
         RECALLED,
         CLOSING
     }
@@ -66,12 +68,16 @@ public final class LeaseHolder {
 
     /** The mode that new calls may use: NONE while the lease is being returned. */
     public LeaseMode usable() {
-        return phase == Phase.HELD ? mode : LeaseMode.NONE;
+        return takesCalls() ? mode : LeaseMode.NONE;
+    }
+
+    private boolean takesCalls() {
+        return phase == Phase.HELD || phase == Phase.LAST_TURN;
     }
 
     /** Whether programs may see state that is cached under {@code needed}. */
     boolean covers(LeaseMode needed) {
-        return phase == Phase.HELD && mode.covers(needed);
+        return takesCalls() && mode.covers(needed);
     }
 
     /**
@@ -82,7 +88,7 @@ public final class LeaseHolder {
      * @return false when the caller needs a new grant first
      */
     public boolean tryUse(LeaseMode needed, boolean kernelIo) {
-        boolean open = phase == Phase.HELD || (phase == Phase.RECALLED && kernelIo);
+        boolean open = takesCalls() || (phase == Phase.RECALLED && kernelIo);
         if (!open || !mode.covers(needed)) {
             return false;
         }
@@ -141,6 +147,9 @@ public final class LeaseHolder {
      *     with the grant
      */
     public boolean onGrant(LeaseMode granted, long grantGeneration) {
+        if (phase == Phase.LAST_TURN) {
+            return grantGeneration == generation && granted == mode;
+        }
         if (phase != Phase.HELD || grantGeneration < generation) {
             return false;
         }
@@ -188,6 +197,22 @@ public final class LeaseHolder {
         phase = Phase.RECALLED;
         keep = keepMode;
         ioWhileRecalled = 0;
+    }
+
+    /** Programs may go on with the lease until {@link #endTurn}. Only right after its recall. */
+    public void beginLastTurn() {
+        Invariant.check(phase == Phase.RECALLED, "a last turn without a recall");
+        phase = Phase.LAST_TURN;
+    }
+
+    /** Whether {@link #beginLastTurn} is in force. */
+    public boolean isInLastTurn() {
+        return phase == Phase.LAST_TURN;
+    }
+
+    /** Ends the last turn, if there is one. From now on the lease accepts no new calls. */
+    public void endTurn() {
+        phase = isInLastTurn() ? Phase.RECALLED : phase;
     }
 
     /** The kernel's caches are empty. From now on the lease accepts no new use. */

@@ -49,8 +49,8 @@ public final class CachedDirectory {
     private long knownTo;
 
     /**
-     * For a directory that was complete until it grew too large: a filter with all names that are
-     * not in {@link #children}. Otherwise null.
+     * For a directory that was complete until it grew too large, or with which mounts take turns: a
+     * filter with all names that are not in {@link #children}. Otherwise null.
      */
     private @Nullable NameFilter names;
 
@@ -107,6 +107,23 @@ public final class CachedDirectory {
 
     public synchronized boolean isComplete() {
         return knownTo == END;
+    }
+
+    /** Whether {@link #find} knows of nearly all absent names that they are absent. */
+    public synchronized boolean knowsAbsences() {
+        return isComplete() || names != null;
+    }
+
+    /** Takes a filter, if it has all names up to the position that a lease says is the last. */
+    public synchronized void learnNames(long ticket, NameFilter all) {
+        if (isGood(ticket)
+                && !dropped
+                && names == null
+                && nextPosition > 0
+                && all.listedTo() >= nextPosition - 1) {
+            names = all;
+            total.addAndGet(NameFilter.ENTRIES);
+        }
     }
 
     /** The inode of "..", or null when unknown. */

@@ -33,6 +33,10 @@ public final class MetadataCache {
     /** Directories to shrink at a time when there are too many entries. */
     private static final int COLDEST = 64;
 
+    /** Filters that outlive a lease, 2 MiB each. */
+    private static final int FILTERS_MAX = 8;
+
+    private final Cache<InodeId, NameFilter> filters = bounded(FILTERS_MAX).build();
     private final AtomicLong entries = new AtomicLong();
     private final Cache<InodeId, CachedInode> inodes;
     private final Cache<InodeId, CachedDirectory> directories;
@@ -187,6 +191,11 @@ public final class MetadataCache {
         directories.put(inode, CachedDirectory.newlyMade(parent, entries));
     }
 
+    /** The names that this session has listed in a directory, under any lease. */
+    public NameFilter namesSeen(InodeId directory) {
+        return filters.get(directory, _ -> new NameFilter());
+    }
+
     public void forgetDirectory(InodeId inode) {
         directories.invalidate(inode);
     }
@@ -199,6 +208,7 @@ public final class MetadataCache {
 
     public void clear() {
         inodes.invalidateAll();
+        filters.invalidateAll();
         directories.invalidateAll();
     }
 }

@@ -1,15 +1,17 @@
 package org.keelfs.client.cache;
 
 import java.util.BitSet;
+import java.util.List;
 import org.keelfs.model.Name;
 
 /**
  * Knows for most names that a directory does not have them. A Bloom filter [1] with two bits for
- * each name: of a directory with a million names, it fails to know one absent name in 70.
+ * each name: of a directory with a million names, it fails to know one absent name in 70. Guarded
+ * by itself.
  *
  * <p>[1] Bloom: Space/time trade-offs in hash coding with allowable errors, 1970.
  */
-final class NameFilter {
+public final class NameFilter {
     private static final int BITS = 1 << 24;
 
     /** Cached entries that take as much memory. */
@@ -17,14 +19,32 @@ final class NameFilter {
 
     private final BitSet bits = new BitSet(BITS);
 
-    void add(Name name) {
+    private long listedTo;
+
+    NameFilter() {}
+
+    /**
+     * The filter has the names of all entries up to this position. This needs no lease: an entry
+     * never changes its name, and a new one gets a higher position.
+     */
+    public synchronized long listedTo() {
+        return listedTo;
+    }
+
+    /** Adds all entries from {@link #listedTo} up to this position. */
+    public synchronized void onListed(List<CachedDirectory.Listed> entries, long position) {
+        entries.forEach(entry -> add(entry.name()));
+        listedTo = Math.max(listedTo, position);
+    }
+
+    synchronized void add(Name name) {
         long hash = hash(name);
         bits.set(first(hash));
         bits.set(second(hash));
     }
 
     /** False: this name was never added. */
-    boolean mayHave(Name name) {
+    synchronized boolean mayHave(Name name) {
         long hash = hash(name);
         return bits.get(first(hash)) && bits.get(second(hash));
     }

@@ -50,8 +50,8 @@ final class LeaseEntry implements AutoCloseable {
     /** Removed from the table. A thread that still has this entry must look the inode up again. */
     boolean forgotten;
 
-    /** End of the last use. */
-    private long usedNs;
+    /** A program is expected to use the lease again before this time. */
+    private volatile long busyUntilNs = System.nanoTime();
 
     private volatile long contendedNs;
 
@@ -147,7 +147,9 @@ final class LeaseEntry implements AutoCloseable {
     private void endUse(boolean kernelIo) {
         try (LeaseEntry _ = lock()) {
             holder.endUse(kernelIo);
-            usedNs = System.nanoTime();
+            if (busyUntilNs - System.nanoTime() < IDLE_NS) {
+                expectUse(IDLE_NS);
+            }
             if (holder.isIdle() || (!kernelIo && holder.isWithoutCalls())) {
                 changed.signalAll();
             }
@@ -192,22 +194,43 @@ final class LeaseEntry implements AutoCloseable {
         }
     }
 
-    /**
-     * Lets a busy writer go on for a moment, if the lease goes from writer to writer. A move of the
-     * lease costs as much as a hundred small writes. Readers of other mounts do not wait for this.
-     */
-    void awaitEndOfTurn() {
-        long beganNs = System.nanoTime();
-        while (isContended() && isBusyWriter() && System.nanoTime() - beganNs < TURN_NS) {
-            LockSupport.parkNanos(IDLE_NS);
-        }
+    /** A program will most likely use the lease again within this time. Takes no lock. */
+    void expectUse(long withinNs) {
+        busyUntilNs = System.nanoTime() + withinNs;
     }
 
-    private boolean isBusyWriter() {
-        try (LeaseEntry _ = lock()) {
-            return holder.mode() == LeaseMode.WRITE
-                    && holder.keep() == LeaseMode.NONE
-                    && (!holder.isIdle() || System.nanoTime() - usedNs < IDLE_NS);
+    /**
+     * {@link LeaseHolder#onRecall}. A busy writer may go on for a moment, if the lease goes from
+     * writer to writer: a move of the lease costs as much as a hundred small changes. Readers of
+     * other mounts do not wait for this.
+     */
+    boolean onRecall(long generation, LeaseMode keep) {
+        boolean begins = holder.onRecall(generation, keep);
+        if (begins
+                && keep == LeaseMode.NONE
+                && holder.mode() == LeaseMode.WRITE
+                && isContended()
+                && isBusy()) {
+            holder.beginLastTurn();
+        }
+        return begins;
+    }
+
+    private boolean isBusy() {
+        return !holder.isIdle() || busyUntilNs - System.nanoTime() > 0;
+    }
+
+    /** Waits until the writer pauses, or its turn is over. */
+    void awaitEndOfTurn() {
+        long beganNs = System.nanoTime();
+        while (true) {
+            try (LeaseEntry _ = lock()) {
+                if (!holder.isInLastTurn() || !isBusy() || System.nanoTime() - beganNs >= TURN_NS) {
+                    holder.endTurn();
+                    return;
+                }
+            }
+            LockSupport.parkNanos(IDLE_NS);
         }
     }
 

@@ -63,7 +63,7 @@ public final class LeaseReturns {
             InodeId inode = new InodeId(recall.getInode());
             try (LeaseEntry entry = entries.locked(inode)) {
                 LeaseMode keep = WireModes.fromWire(recall.getKeep());
-                if (entry.holder.onRecall(recall.getGeneration(), keep)) {
+                if (entry.onRecall(recall.getGeneration(), keep)) {
                     leaving.put(inode, entry);
                 }
             }

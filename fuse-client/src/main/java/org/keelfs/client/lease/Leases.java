@@ -122,6 +122,16 @@ public final class Leases {
         }
     }
 
+    /**
+     * A program will most likely use this lease again within this time. A recall may wait for that.
+     */
+    public void expectUse(InodeId inode, long withinNs) {
+        LeaseEntry entry = entries.get(inode);
+        if (entry != null) {
+            entry.expectUse(withinNs);
+        }
+    }
+
     /** Whether the kernel should not cache handles that are opened now. */
     public boolean isContended(InodeId inode) {
         LeaseEntry entry = entries.get(inode);

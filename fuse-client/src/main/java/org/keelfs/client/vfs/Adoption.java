@@ -2,8 +2,9 @@ package org.keelfs.client.vfs;
 
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
@@ -12,9 +13,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides when this mount takes over an existing directory, to create and remove names there
- * itself. This happens at the second change within a short time, unless another session has just
- * asked for the directory. The mount then gets the WRITE lease and reads the names. Directories
- * that it creates are its own from the start. Guarded by itself, never while waiting.
+ * itself. This happens at the second change within a short time. The mount then gets the WRITE
+ * lease and reads the names. Directories that it creates are its own from the start.
+ *
+ * <p>Busy mounts take turns with a directory. Where a turn has few changes, the server decides them
+ * in fewer messages. So the mount pauses after such turns. Guarded by itself, never while waiting.
  */
 final class Adoption {
     private static final Logger LOG = LoggerFactory.getLogger(Adoption.class);
@@ -22,23 +25,45 @@ final class Adoption {
     /** Two changes within this time count as the beginning of many. */
     private static final long TOGETHER_NS = 2_000_000_000L;
 
+    /** A program in a loop makes its next change within this time. */
+    private static final long NEXT_CHANGE_NS = 1_000_000;
+
     /**
-     * After another session asked for a directory, the server decides its changes for this long.
-     * The time is longer than the turns of two mounts that work in one directory.
+     * A look at a directory this soon after a change is taken for the beginning of the next one.
      */
-    private static final long CONTENDED_NS = 5_000_000_000L;
+    private static final long LOOK_NS = 10_000_000;
+
+    /** A turn with fewer changes is short: it did not pay for the move of the lease. */
+    private static final int CHANGES_MIN = 4;
+
+    /**
+     * Short turns in a row without a pause. The first turns are short until the server has noticed
+     * the contention.
+     */
+    private static final int SHORT_TURNS_FREE = 4;
+
+    /** The first pause. It doubles with each further short turn, up to 1.28 s. */
+    private static final long PAUSE_NS = 10_000_000;
+
+    private static final int DOUBLINGS_MAX = 7;
 
     /** Directories remembered; about 100 bytes each. */
     private static final int REMEMBERED_MAX = 10_000;
 
-    /** Times of the last change and of the last return. */
+    /** What this mount did in a directory. */
     private static final class Seen {
         long lastChangeNs = Long.MIN_VALUE / 2;
-        long returnedNs = Long.MIN_VALUE / 2;
+        long pauseEndNs = Long.MIN_VALUE / 2;
+        int changesInTurn;
+        int shortTurns;
+
+        /** Another mount has taken the directory away from this one. */
+        boolean shared;
     }
 
     private final NamespaceWriter names;
-    private final MetadataCache cache;
+    private final Leases leases;
+
     private final DirectoryOperations directories;
     private final Map<InodeId, Seen> seen =
             new LinkedHashMap<>() {
@@ -50,9 +75,9 @@ final class Adoption {
                 }
             };
 
-    Adoption(NamespaceWriter names, MetadataCache cache, DirectoryOperations directories) {
-        this.names = names;
-        this.cache = cache;
+    Adoption(VfsContext vfs, DirectoryOperations directories) {
+        this.names = vfs.names();
+        this.leases = vfs.leases();
         this.directories = directories;
     }
 
@@ -72,40 +97,73 @@ final class Adoption {
     }
 
     private void beforeChange(Call call, InodeId directory) {
-        if (!names.isEnabled() || directories.isOwned(directory)) {
+        if (!names.isEnabled()) {
             return;
         }
-        long now = System.nanoTime();
+        boolean owned = directories.isOwned(directory);
+        if (!owned) {
+            call.beforeWait();
+            owned = isDue(directory, TOGETHER_NS, false) && takeOver(call, directory);
+        }
+        leases.expectUse(directory, NEXT_CHANGE_NS);
         synchronized (this) {
             Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
-            if (now - s.returnedNs < CONTENDED_NS) {
-                return;
-            }
-            if (now - s.lastChangeNs > TOGETHER_NS) {
-                // A call that may not wait comes again on another thread. It counts as one
-                // change.
-                s.lastChangeNs = call.mayBlock() ? now : s.lastChangeNs;
-                return;
-            }
+            s.lastChangeNs = System.nanoTime();
+            s.changesInTurn += owned ? 1 : 0;
         }
-        call.beforeWait();
+    }
+
+    /**
+     * The kernel asks for the attributes of a directory and for a name before each change. A
+     * request for READ would end the other mount's turn at once. So a mount that takes turns asks
+     * for WRITE here.
+     */
+    void beforeLook(Call call, InodeId directory) {
+        if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, LOOK_NS, true)) {
+            call.beforeWait();
+            boolean _ = takeOver(call, directory);
+        }
+    }
+
+    private synchronized boolean isDue(
+            InodeId directory, long changedWithinNs, boolean onlyIfShared) {
+        Seen s = seen.get(directory);
+        long now = System.nanoTime();
+        return s != null
+                && (s.shared || !onlyIfShared)
+                && now - s.lastChangeNs <= changedWithinNs
+                && now - s.pauseEndNs >= 0;
+    }
+
+    private boolean takeOver(Call call, InodeId directory) {
         try {
             directories.own(call, directory);
+            return true;
         } catch (FsException e) {
-            // The change itself fails too, or does not need the lease.
+            if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
+                throw e; // The time of this call is over.
+            }
             LOG.debug("{} is not taken over: {}", directory, e.getMessage());
+            return false;
+        } finally {
+            leases.expectUse(directory, NEXT_CHANGE_NS);
         }
     }
 
     /** The mount returns a lease. */
-    void onReturned(InodeId inode, LeaseMode held) {
-        if (held != LeaseMode.WRITE) {
+    synchronized void onReturned(InodeId inode, LeaseMode held) {
+        Seen s = held == LeaseMode.WRITE ? seen.get(inode) : null;
+        if (s == null) {
             return;
         }
-        if (cache.directoryIfPresent(inode) != null) {
-            synchronized (this) {
-                seen.computeIfAbsent(inode, _ -> new Seen()).returnedNs = System.nanoTime();
-            }
+        s.shared = true;
+        s.shortTurns =
+                s.changesInTurn >= CHANGES_MIN
+                        ? 0
+                        : Math.min(s.shortTurns + 1, SHORT_TURNS_FREE + DOUBLINGS_MAX + 1);
+        s.changesInTurn = 0;
+        if (s.shortTurns > SHORT_TURNS_FREE) {
+            s.pauseEndNs = System.nanoTime() + (PAUSE_NS << (s.shortTurns - SHORT_TURNS_FREE - 1));
         }
     }
 }

@@ -8,6 +8,8 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedDirectory.Listed;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.NameFilter;
+import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.lease.LeaseMode;
@@ -40,6 +42,9 @@ final class DirectoryOperations {
      * Pages that are read to take over a directory. Names of a larger one are learnt one by one.
      */
     private static final int LOAD_PAGES_MAX = 8;
+
+    /** These pages take up to this long. */
+    private static final long LOAD_NS = 20_000_000;
 
     private final VfsContext vfs;
     private final NamespaceClient namespace;
@@ -273,19 +278,34 @@ final class DirectoryOperations {
 
     /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
     void own(Call call, InodeId directory) {
-        reader.use(directory, LeaseMode.WRITE, false).close();
+        try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, false)) {
+            vfs.leases().expectUse(directory, LOAD_NS);
+        }
         var _ = reader.xattrs(call, directory);
         load(directory);
     }
 
-    /** Reads the names of a directory into the cache; of a large one only the first. */
+    /**
+     * Reads the names of a directory into the cache; of a large one only the first. A mount that
+     * takes turns with others reads only the names that are new since its last turn.
+     */
     private void load(InodeId inode) {
-        CachedDirectory cached = vfs.cache().directoryIfPresent(inode);
-        boolean known = cached != null && cached.isComplete() && cached.nextPosition() > 0;
-        DirectoryPage page = null;
+        CachedDirectory cached = vfs.cache().directory(inode);
+        long ticket = cached.ticket();
+        boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
+        NameFilter seen =
+                !known && vfs.leases().isContended(inode) ? vfs.cache().namesSeen(inode) : null;
+        long position = seen == null ? 0 : seen.listedTo();
         for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
-            page = fetch(entriesBehind(inode, page == null ? 0 : page.endsAt()));
+            DirectoryPage page = fetch(entriesBehind(inode, position));
             known = page.end();
+            position = known ? page.lastPosition() : page.endsAt();
+            if (seen != null) {
+                seen.onListed(page.entries(), position);
+            }
+        }
+        if (seen != null && known) {
+            cached.learnNames(ticket, seen);
         }
     }
 

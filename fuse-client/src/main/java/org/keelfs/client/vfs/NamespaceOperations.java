@@ -73,6 +73,7 @@ final class NamespaceOperations {
             }
             return new Entry(attributes, 0, reader.validNs(attributes));
         }
+        adoption.beforeLook(call, parent);
         return entry(parent, name, find(call, parent, name));
     }
 

@@ -59,6 +59,7 @@ public final class Vfs implements FileSystem {
     private final CopyOperations copies;
     private final NamespaceOperations names;
     private final KeptFiles kept;
+    private final Adoption adoption;
     private final NameRemovals removals;
     private final DirectoryOperations directories;
     private final FilesAhead ahead;
@@ -112,7 +113,7 @@ public final class Vfs implements FileSystem {
         this.files = new FileOperations(vfs, handles, kernel, reader, writeBacks, locks);
         this.space = new SpaceOperations(vfs, namespace, kernel, reader, files, writeBacks);
         this.copies = new CopyOperations(vfs, reader, files, writeBacks, chunkBytes);
-        var adoption = new Adoption(writer, cache, directories);
+        this.adoption = new Adoption(vfs, directories);
         this.names =
                 new NamespaceOperations(
                         vfs, namespace, kernelNames, reader, ahead, opens, adoption);
@@ -350,6 +351,7 @@ public final class Vfs implements FileSystem {
     @Override
     public AttributesAnswer getAttributes(Call call, InodeId inode) {
         kernelNames.awaitExpired(call, in(inode));
+        adoption.beforeLook(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode));
         latestLookups.onAttributes(call, in(inode), opens.isUnnamed(now));
