@@ -63,7 +63,7 @@ public final class CommandQueue<P> {
      * @param payload for the driver
      * @param expected the answer that the server has to give
      * @param touched inodes that the command changed or that its answer depends on
-     * @param made number of the inode that the command makes, or null
+     * @param made number of the inode that the command makes or truncates, or null
      * @param waitsFor the file whose data is stored first, or null
      * @param bytes approximate size in a message
      * @param sinceNs time of the answer to the program
@@ -91,7 +91,7 @@ public final class CommandQueue<P> {
     /** For each inode the last unanswered command that touches it. */
     private final Map<InodeId, Long> lastTouching = new LinkedHashMap<>();
 
-    /** For each inode that the server does not know yet, the command that makes it. */
+    /** For each inode the last unanswered command that makes or truncates it. */
     private final Map<InodeId, Long> making = new LinkedHashMap<>();
 
     /** For each file the number of unanswered commands that wait for its data. */
@@ -158,7 +158,10 @@ public final class CommandQueue<P> {
         return List.copyOf(lastTouching.keySet());
     }
 
-    /** Number of the unanswered command that makes the inode, or 0. */
+    /**
+     * Number of the last unanswered command that makes or truncates the inode, or 0. The server
+     * must have this command before it tells where the bytes of the file are.
+     */
     public long making(InodeId inode) {
         return making.getOrDefault(inode, 0L);
     }
@@ -169,6 +172,11 @@ public final class CommandQueue<P> {
      */
     public boolean isWaitedFor(InodeId file) {
         return waitedFor.containsKey(file);
+    }
+
+    /** Whether any unanswered command waits for data. */
+    public boolean waitsForData() {
+        return !waitedFor.isEmpty();
     }
 
     /** A caller waits for the answers up to this number. */
@@ -196,17 +204,23 @@ public final class CommandQueue<P> {
         }
         List<Item<P>> items = new ArrayList<>();
         Set<InodeId> flushes = new LinkedHashSet<>();
+        boolean makes = false;
         long bytes = 0;
         for (Item<P> item : waiting) {
             InodeId file = item.waitsFor;
             boolean full =
                     items.size() == BATCH_COMMANDS_MAX || bytes + item.bytes > BATCH_BYTES_MAX;
-            // The nodes cannot store a file's data before the server knows the file.
-            boolean early = file != null && making.containsKey(file);
+            // The nodes cannot store a file's data before the server knows the file. The data of
+            // other files may be on its way together with it.
+            boolean early = file != null && makes;
             if (!items.isEmpty() && (full || early)) {
                 break;
             }
-            Invariant.check(!early, "command %d waits for its own making", item.number);
+            Invariant.check(
+                    file == null || !making.containsKey(file),
+                    "command %d waits for its own making",
+                    item.number);
+            makes |= item.made != null;
             items.add(item);
             bytes += item.bytes;
             if (file != null) {
@@ -247,7 +261,7 @@ public final class CommandQueue<P> {
             lastTouching.remove(inode, item.number);
         }
         if (item.made != null) {
-            making.remove(item.made);
+            making.remove(item.made, item.number);
         }
         if (item.waitsFor != null) {
             waitedFor.computeIfPresent(item.waitsFor, (_, n) -> n == 1 ? null : n - 1);

@@ -31,7 +31,6 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkPlace;
 import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.Evicted;
@@ -238,13 +237,11 @@ final class SubmitService {
      */
     private static List<ChunkRow> exposedChunks(Tables tables, Batch batch) {
         Set<InodeId> losing = new LinkedHashSet<>();
-        for (IssuedCommand issued : batch.commands) {
-            NamespaceCommand<?> command = issued.command();
-            boolean drops =
-                    command instanceof CloneCommand
-                            || (command instanceof SetAttributesCommand set && set.size() != null);
-            if (drops) {
-                command.forEachTouched(tables, losing::add);
+        for (int i = 0; i < batch.commands.size(); i++) {
+            Command command = batch.request.getCommands(i);
+            var set = command.getSetAttributes();
+            if (command.hasClone() || (set.hasSize() && !set.getDecided())) {
+                batch.commands.get(i).command().forEachTouched(tables, losing::add);
             }
         }
         Set<NodeId> removed =

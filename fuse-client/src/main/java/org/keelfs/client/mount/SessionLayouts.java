@@ -37,7 +37,10 @@ final class SessionLayouts implements LayoutSource {
                 .thenApply(LayoutReply::getLayoutsList);
     }
 
-    /** The server has no layout for a file that it does not know yet. */
+    /**
+     * The server has no layout for a file that it does not know yet. Before a truncation it has the
+     * old one.
+     */
     private LayoutRequest afterMade(long sessionId, List<LayoutWant> wants) {
         names.awaitMade(wants.stream().map(want -> new InodeId(want.getInode())).toList());
         return LayoutRequest.newBuilder().setSession(sessionId).addAllWants(wants).build();

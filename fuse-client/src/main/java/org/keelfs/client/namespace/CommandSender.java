@@ -85,8 +85,7 @@ public final class CommandSender implements Runnable {
 
     private void deliver(Next next) {
         List<Item<IssuedCommand>> items = next.batch().items();
-        List<Command> commands =
-                NamespaceWriter.encoded(items.stream().map(Item::payload).toList());
+        List<Command> commands = items.stream().map(CommandSender::encoded).toList();
         List<CommandResult> results =
                 session.submitUntilAnswered(
                         next.session(), commands, this::takeLeases, next.force(), Long.MAX_VALUE);
@@ -109,7 +108,7 @@ public final class CommandSender implements Runnable {
                 }
                 refused.addAll(item.touched());
             }
-            InodeId made = item.made();
+            InodeId made = LocalCommands.made(item.payload());
             if (made != null && !result.hasLease()) {
                 returns.onGrantMissing(made);
             }
@@ -117,6 +116,15 @@ public final class CommandSender implements Runnable {
         refused.forEach(cache::forget);
         refused.forEach(onLost);
         writer.onAnswered(next);
+    }
+
+    /** A truncation must not wait for a fence here: all later commands would wait for the nodes. */
+    private static Command encoded(Item<IssuedCommand> item) {
+        Command command = CommandCodec.encode(item.payload());
+        var set = command.getSetAttributes();
+        return set.hasSize()
+                ? command.toBuilder().setSetAttributes(set.toBuilder().setDecided(true)).build()
+                : command;
     }
 
     /**

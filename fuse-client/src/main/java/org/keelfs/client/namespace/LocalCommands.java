@@ -16,6 +16,7 @@ import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.CommandCodec;
 
@@ -92,6 +93,11 @@ final class LocalCommands {
             List<IssuedCommand> asked, @Nullable InodeId waitsFor, long nowNs) {
         List<IssuedCommand> commands = asked.stream().map(this::numbered).toList();
         InodeId making = made(commands.getLast());
+        InodeId truncated = truncated(commands.getLast());
+        if (truncated != null && queue.waitsForData()) {
+            // Write-back waits for a truncation. So a truncation must never wait for write-back.
+            return null;
+        }
         boolean walksUp = commands.stream().anyMatch(c -> walksUp(c.command()));
         var view = new NamespaceView(cache, known, volume, session, pins, making, walksUp);
         List<CommandOutcome> outcomes = new ArrayList<>(commands.size());
@@ -119,7 +125,7 @@ final class LocalCommands {
                             issued,
                             outcomes.get(i),
                             touched,
-                            made(issued),
+                            truncated != null ? truncated : made(issued),
                             i == 0 ? waitsFor : null,
                             CommandCodec.encode(issued).getSerializedSize(),
                             nowNs);
@@ -127,7 +133,14 @@ final class LocalCommands {
         return outcomes;
     }
 
-    private static @Nullable InodeId made(IssuedCommand issued) {
+    private static @Nullable InodeId truncated(IssuedCommand issued) {
+        return issued.command() instanceof SetAttributesCommand set && set.size() != null
+                ? set.inode()
+                : null;
+    }
+
+    /** The inode that a command creates, or null. */
+    static @Nullable InodeId made(IssuedCommand issued) {
         return issued.command() instanceof CreateCommand create && create.inode() != 0
                 ? new InodeId(create.inode())
                 : null;

@@ -243,7 +243,7 @@ public final class NamespaceWriter {
         }
     }
 
-    static List<Command> encoded(List<IssuedCommand> commands) {
+    private static List<Command> encoded(List<IssuedCommand> commands) {
         return commands.stream().map(CommandCodec::encode).toList();
     }
 
@@ -358,7 +358,7 @@ public final class NamespaceWriter {
         session.force();
     }
 
-    /** Waits until the server knows these inodes. */
+    /** Waits until the server knows these inodes, and their truncations. */
     public void awaitMade(Collection<InodeId> inodes) {
         if (idle) {
             return;
@@ -372,7 +372,10 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Whether the server knows this inode. If not, the create command leaves soon. Never waits. */
+    /**
+     * Whether the server knows this inode and its truncations. If not, the commands leave soon.
+     * Never waits.
+     */
     public boolean isMadeElseSend(InodeId inode) {
         if (idle) {
             return true;

@@ -158,7 +158,10 @@ final class AttributeOperations {
     }
 
     private Attributes apply(Call call, FileState state, AttributeChange change) {
-        if (change.size() == null && !state.isSending() && !hasUnsentKill(state)) {
+        Long size = change.size();
+        if ((size == null || (size == 0 && mayEmptyHere(state)))
+                && !state.isSending()
+                && !hasUnsentKill(state)) {
             Attributes changed = tryLocal(call, state, change);
             if (changed != null) {
                 return changed;
@@ -171,7 +174,19 @@ final class AttributeOperations {
         }
     }
 
+    /**
+     * Whether the server has nothing to decide when the file is truncated to nothing. A chunk that
+     * an evicted session could still write needs a fence first (R11). Each writer raises the trim
+     * bound of a chunk that the file does not fill. So without a bound the last writer has left in
+     * order, or is this mount.
+     */
+    private boolean mayEmptyHere(FileState state) {
+        OwnedFile file = state.owned();
+        return file.size() > 0 && file.size() < chunkBytes && file.trimBound() == 0;
+    }
+
     private @Nullable Attributes tryLocal(Call call, FileState state, AttributeChange change) {
+        int flushesBefore = vfs.data().writeBacks(state.inode);
         CommandOutcome outcome = vfs.names().tryLocal(command(call, state.inode, change));
         if (outcome == null) {
             return null;
@@ -180,7 +195,7 @@ final class AttributeOperations {
         if (change.atimeNs() != null) {
             state.dropAccess();
         }
-        settle(state, change, attributes, 0);
+        settle(state, change, attributes, flushesBefore);
         return reader.overlay(attributes);
     }
 
