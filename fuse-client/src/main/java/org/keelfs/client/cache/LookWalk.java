@@ -11,6 +11,7 @@ public final class LookWalk {
 
     private static final int GROWTH = 4;
     private static final int FILES_MAX = 512;
+    private static final int ARRIVED_FILES = 128;
 
     /** The program may leave out files: this mount knows them, or their names do not fit. */
     private static final int STEP_MAX = 16;
@@ -49,6 +50,23 @@ public final class LookWalk {
             row = 0;
             files = 1;
         }
+    }
+
+    /**
+     * A program comes from a walk through another directory. Unless leases were missed here before,
+     * its first miss asks for many.
+     */
+    public synchronized void onArrived(long position) {
+        if (missed == 0) {
+            known = position;
+            row = ALONE;
+            files = ARRIVED_FILES / GROWTH;
+        }
+    }
+
+    /** Whether the lease at this position came together with that of an earlier file. */
+    public synchronized boolean gotAhead(long position) {
+        return missed != 0 && position > missed && position <= known;
     }
 
     /** Whether a miss at this position would ask for many files. */

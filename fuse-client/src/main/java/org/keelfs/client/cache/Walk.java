@@ -50,6 +50,23 @@ public final class Walk {
         return files;
     }
 
+    /** Whether the program has opened some files in their order. */
+    public synchronized boolean isInRow() {
+        return row > ROW;
+    }
+
+    /**
+     * A program comes from a walk through another directory. Unless files were opened here before,
+     * its first file begins a full batch.
+     */
+    public synchronized void onArrived(long position) {
+        if (last == 0) {
+            last = position - 1;
+            row = ROW - 1;
+            files = FILES_MAX;
+        }
+    }
+
     /** The next batch has files behind this position. */
     public synchronized long end() {
         return end;

@@ -1,6 +1,7 @@
 package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -212,14 +213,16 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     private CompletableFuture<Void> fetchOpened(Map<InodeId, Long> sizes) {
-        return CompletableFuture.allOf(
-                sizes.entrySet().stream()
-                        .map(
-                                file ->
-                                        fetcher.begin(
-                                                pages(file.getKey()),
-                                                RunSplitter.placeEnd(file.getValue())))
-                        .toArray(CompletableFuture<?>[]::new));
+        var fetches = new ArrayList<CompletableFuture<?>>(sizes.size());
+        io.together(
+                () ->
+                        sizes.forEach(
+                                (inode, size) ->
+                                        fetches.add(
+                                                fetcher.begin(
+                                                        pages(inode),
+                                                        RunSplitter.placeEnd(size)))));
+        return CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new));
     }
 
     @Override

@@ -37,6 +37,12 @@ final class RunSender {
      */
     static final int WINDOW_SECTORS = 16 * RunSplitter.RUN_SECTORS_MAX;
 
+    /**
+     * So few sectors are sent in one frame. With more, the nodes should work while the rest is
+     * encrypted.
+     */
+    private static final int TOGETHER_SECTORS_MAX = 64;
+
     private final DataParts parts;
     private final ChunkIo io;
     private final Semaphore room;
@@ -53,7 +59,15 @@ final class RunSender {
 
     /** Returns when all runs are in flight or have failed. Their operations have the failures. */
     void send(List<FlushOp> ops, long deadlineNs) {
-        send(ops, open(ops), deadlineNs);
+        var chunks = open(ops);
+        boolean few =
+                ops.size() > 1
+                        && ops.stream().mapToLong(FlushOp::count).sum() <= TOGETHER_SECTORS_MAX;
+        if (few && chunks.values().stream().allMatch(CompletableFuture::isDone)) {
+            io.together(() -> send(ops, chunks, deadlineNs));
+        } else {
+            send(ops, chunks, deadlineNs);
+        }
     }
 
     /** The same with the chunks that {@link #open} gave. */

@@ -249,6 +249,14 @@ public final class ChunkIo implements AutoCloseable {
         return openEach(List.of(Want.of(chunk.inode(), chunk.index(), Use.READ))).getFirst();
     }
 
+    /**
+     * Sends the operations that {@code begin} starts when it returns, in as few frames as possible.
+     * Each frame costs a node a forced write. {@code begin} must not wait for these operations.
+     */
+    public void together(Runnable begin) {
+        NodeLink.together(begin);
+    }
+
     /** A new timestamp in the chunk's epoch. No timestamp is returned twice. */
     public Timestamp nextTimestamp(OpenChunk chunk) {
         return chunk.session().nextTimestamp();

@@ -4,8 +4,10 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.IdentityHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
@@ -49,6 +51,9 @@ final class NodeLink {
 
     /** After a failure the node is asked last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
+
+    /** Links that have operations of this thread, which is about to add more. */
+    private static final ScopedValue<Set<NodeLink>> HELD_BACK = ScopedValue.newInstance();
 
     private final NodeId node;
     private final RpcClient client;
@@ -128,8 +133,26 @@ final class NodeLink {
                 largeBytes += isLarge ? bytes : 0;
             }
         }
+        if (HELD_BACK.isBound()) {
+            HELD_BACK.get().add(this);
+        } else {
+            sendWaiting();
+        }
+    }
+
+    private void sendWaiting() {
         drain();
         giveUpIfSilent();
+    }
+
+    /** See {@link ChunkIo#together}. */
+    static void together(Runnable begin) {
+        var links = new LinkedHashSet<NodeLink>();
+        try {
+            ScopedValue.where(HELD_BACK, links).run(begin);
+        } finally {
+            links.forEach(NodeLink::sendWaiting);
+        }
     }
 
     private void giveUpIfSilent() {

@@ -21,8 +21,8 @@ import org.keelfs.model.InodeId;
 /**
  * Gets files before a program asks for them: the bytes of small files, attributes and leases. A
  * program that has used some files of a directory in their order will most likely use the next ones
- * too. The names, places and bytes of many files cost about as many round trips as those of one.
- * Thread-safe.
+ * too. The names, places and bytes of many files cost about as many round trips as those of one. A
+ * program that goes through a tree does in each directory what it did in the last one. Thread-safe.
  */
 final class FilesAhead {
     /** Larger files are worth a round trip of their own. */
@@ -32,6 +32,28 @@ final class FilesAhead {
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
+    private final LastWalk opens = new LastWalk();
+    private final LastWalk changes = new LastWalk();
+
+    /**
+     * The thread that has last made use of files that it got ahead. A race costs a wrong guess at
+     * most.
+     */
+    private static final class LastWalk {
+        private static final long NEXT_DIRECTORY_NS = 200_000_000;
+
+        private volatile int thread = -1;
+        private volatile long atNs;
+
+        void onStep(Call call) {
+            thread = call.pid();
+            atNs = System.nanoTime();
+        }
+
+        boolean goesOn(Call call) {
+            return thread == call.pid() && System.nanoTime() - atNs < NEXT_DIRECTORY_NS;
+        }
+    }
 
     /**
      * @param workers starts a virtual thread for each task; tasks may wait
@@ -61,13 +83,19 @@ final class FilesAhead {
     }
 
     /** A program has opened a file to read it. Never waits. */
-    void onOpened(InodeId inode) {
+    void onOpened(Call call, InodeId inode) {
         Located file = located(inode);
         if (file == null) {
             return;
         }
         Walk walk = file.directory.walk();
+        if (opens.goesOn(call)) {
+            walk.onArrived(file.position);
+        }
         int files = walk.onOpened(file.position);
+        if (walk.isInRow()) {
+            opens.onStep(call);
+        }
         if (files > 0) {
             workers.execute(() -> fetch(file.parent, walk, files));
         }
@@ -84,9 +112,18 @@ final class FilesAhead {
 
     /** A program changes or removes a file. Waits when it is worth getting many WRITE leases. */
     void beforeChange(Call call, InodeId inode) {
-        Located file = vfs.leases().holds(inode, LeaseMode.WRITE) ? null : located(inode);
-        if (file != null) {
-            lease(call, inode, file, file.directory.writes(), LeaseMode.WRITE);
+        Located file = located(inode);
+        if (file == null) {
+            return;
+        }
+        LookWalk walk = file.directory.writes();
+        if (!vfs.leases().holds(inode, LeaseMode.WRITE)) {
+            if (changes.goesOn(call)) {
+                walk.onArrived(file.position);
+            }
+            lease(call, inode, file, walk, LeaseMode.WRITE);
+        } else if (walk.gotAhead(file.position)) {
+            changes.onStep(call);
         }
     }
 

@@ -197,4 +197,68 @@ final class RoundTripsTest {
         assertTrue(calls < OTHERS, calls + " calls for each removal");
         cluster.shell("[ ! -e theirs ]", SHELL).orThrow();
     }
+
+    @Test
+    void aFileIsWrittenAnewWithoutTheServer() {
+        String write = "for i in {1..200}; do echo %s > anew/$i; done";
+        cluster.shell(
+                        "mkdir anew && " + write.formatted("a longer line") + " && sync anew/*",
+                        SHELL)
+                .orThrow();
+        double calls = callsForEach(1, write.formatted("short"));
+        assertTrue(calls < OTHERS, calls + " calls for each file");
+        // The old bytes must not come back behind the new ones.
+        String grown = "cd '%s' && truncate -s 20 anew/* && cat anew/* | tr -d '\\0' | uniq -c";
+        assertEquals(
+                "200 short",
+                cluster.shell(grown.formatted(cluster.mount(2)), SHELL).orThrow().strip());
+    }
+
+    /** Both try the same names too. One by one, each file takes four calls. */
+    @Test
+    void busyMountsTakeTurnsWithADirectory() {
+        String script =
+                """
+     mkdir both
+     fill() {
+         set -C
+         for i in {1..2000}; do : > "$1/both/$2$i"; done
+         for i in {1..2000..50}; do if : 2>/dev/null > "$1/both/one$i"; then echo won; fi; done
+     }
+     { fill . a & fill '%s' b; wait; } | wc -l
+     ls both | wc -l
+     """;
+        double before = sum("keelfs_rpc_calls_total", "mount1", "mount2");
+        assertEquals(
+                "40\n4040\n", cluster.shell(script.formatted(cluster.mount(2)), SHELL).orThrow());
+        double calls = (sum("keelfs_rpc_calls_total", "mount1", "mount2") - before) / 4040;
+        assertTrue(calls < 2, calls + " calls for each file");
+    }
+
+    /**
+     * Directories of source code are this small. With a new walk in each, a file takes three calls.
+     */
+    @Test
+    void aReaderOfATreeGetsTheFilesOfEachDirectoryTogether() {
+        String make =
+                "mkdir -p tree/{10..29}; for f in tree/{10..29}/{0..9}; do echo hello > $f; done";
+        cluster.shell(make, SHELL).orThrow();
+        double calls = callsForEach(2, "[ $(grep -r hello tree | wc -l) = 200 ]");
+        assertTrue(calls < 2, calls + " calls for each file");
+    }
+
+    /** As a database does. Each frame would be a forced write at its node. */
+    @Test
+    void scatteredSectorsOfAnFsyncGoInOneFrame() {
+        cluster.shell("dd if=/dev/zero of=scattered bs=4k count=8 conv=fsync status=none", SHELL)
+                .orThrow();
+        String frames = "keelfs_rpc_calls_total{method=\"sectors\"";
+        double before = sum(frames, "mount1");
+        String write =
+                "for at in 0 2 4; do dd if=/dev/zero of=scattered bs=4k count=1 seek=$at conv=notrunc status=none; done";
+        cluster.shell("for i in {1..200}; do " + write + "; sync -d scattered; done", SHELL)
+                .orThrow();
+        double each = (sum(frames, "mount1") - before) / 200;
+        assertTrue(each < 5, each + " frames for three nodes");
+    }
 }
