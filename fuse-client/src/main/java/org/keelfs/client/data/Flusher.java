@@ -132,7 +132,11 @@ final class Flusher {
             long nowNs = System.nanoTime();
             var due = new ArrayList<FilePages>();
             for (FilePages file : files) {
-                if (placeable.test(file.inode) && takeIfDue(file, olderThanNs, nowNs)) {
+                // Most files are clean. This look takes no lock: the next sweep finds what it
+                // misses.
+                if (!file.dirtyBlocks.isEmpty()
+                        && placeable.test(file.inode)
+                        && takeIfDue(file, olderThanNs, nowNs)) {
                     due.add(file);
                     if (due.size() == FILES_MAX) {
                         startInBackground(due);
