@@ -64,11 +64,15 @@ final class AttributeOperations {
                 return setSize(call, inode, size, change);
             }
         }
+        // The kernel writes no mapped page back during a truncation (fuse_set_nowrite in
+        // fs/fuse/dir.c), and a recall waits for these pages.
+        FileState state = vfs.files().ifPresent(inode);
+        boolean holdsUpRecall = state != null && state.pages.mayExist();
         return truncations.run(
                 call,
                 inode,
                 () -> {
-                    try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, false)) {
+                    try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, holdsUpRecall)) {
                         return setSize(call, inode, size, change);
                     }
                 });
@@ -84,13 +88,17 @@ final class AttributeOperations {
     private Attributes setSize(Call call, InodeId inode, long size, AttributeChange change) {
         Attributes known = reader.underLease(call, inode);
         try (FileState state = vfs.files().locked(call, inode)) {
-            state.owned().wasTruncated = true;
+            OwnedFile file = state.owned();
+            Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
-                return reader.overlay(known);
+                resized = reader.overlay(known);
+            } else {
+                call.beforeWait();
+                resize(state, size);
+                resized = apply(call, state, change);
             }
-            call.beforeWait();
-            resize(state, size);
-            return apply(call, state, change);
+            file.wasTruncated = true;
+            return resized;
         }
     }
 

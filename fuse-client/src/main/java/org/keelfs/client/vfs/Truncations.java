@@ -79,7 +79,8 @@ final class Truncations {
     }
 
     private static void end(Call call, @Nullable Truncation last) {
-        if (last != null && last.thread == call.pid()) {
+        // All threads of other PID namespaces have the number 0.
+        if (last != null && last.thread == call.pid() && call.pid() != 0) {
             last.ended.complete(true);
         }
     }

@@ -457,6 +457,7 @@ public final class Vfs implements FileSystem {
             int flags,
             boolean killSuidGid,
             boolean fromPageCache) {
+        attributes.truncations.onCall(call, in(inode));
         // Write the part that fits below the maximum size, as other file systems do.
         boolean append = (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
         long room = FileSize.MAX_BYTES - offset;

@@ -38,4 +38,21 @@ class TruncationsTest {
                                 }));
         await().ignoreExceptions().until(() -> !truncations.await(LOOKING, FILE));
     }
+
+    @Test
+    void aCallerWithoutAProcessIdEndsNoTruncation() {
+        var unknown = new Call(Caller.ROOT, 0, 0, true);
+        var late =
+                assertThrows(
+                        FsException.class,
+                        () ->
+                                truncations.run(
+                                        unknown,
+                                        FILE,
+                                        () -> {
+                                            boolean _ = truncations.await(unknown, FILE);
+                                            throw new FsException(Errno.EPERM);
+                                        }));
+        assertEquals(Errno.EIO, late.errno());
+    }
 }

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.StoreDamage;
 
 /** Programs that people run, on several mounts of one volume at once. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -267,5 +268,30 @@ final class SeveralMountsProgramsTest {
                 """;
         String said = shell(script);
         assertTrue(said.endsWith("a1 a2 a3 a4 a5 a6 b1 b2 b3 b4 b5 b6 start 0\n"), said);
+    }
+
+    private void mappedTwice(String how) {
+        shell(
+                "head -c 1M /dev/urandom >$A/%1$s; '%2$s' %1$s $A/%1$s $B/%1$s"
+                        .formatted(how, compile("mapped-twice")));
+    }
+
+    @Test
+    void aTruncationBesideDirtyMappedPagesHoldsUpNoRecall() {
+        mappedTwice("truncate");
+    }
+
+    /** The lease moves with each of the 256 pages. The file must not move with it. */
+    @Test
+    void pagesThatTwoMountsReadInTurnAreCheap() {
+        String rounds = "keelfs_quorum_round_seconds_count";
+        String read = "keelfs_mount_bytes_total{kind=\"read\"";
+        double roundsBefore = StoreDamage.metric(cluster, "mount2", rounds);
+        double readBefore = StoreDamage.metric(cluster, "mount2", read);
+        mappedTwice("turns");
+        double more = StoreDamage.metric(cluster, "mount2", rounds) - roundsBefore;
+        assertTrue(more < 128, more + " rounds to the nodes");
+        double each = (StoreDamage.metric(cluster, "mount2", read) - readBefore) / 256;
+        assertTrue(each >= 4096 && each <= 256 << 10, each + " bytes for each page");
     }
 }
