@@ -85,6 +85,10 @@ class LargeRemovalTest {
                                     worstMs);
             LOG.info(figures);
             assertTrue(worstMs <= Math.max(CALL_MS_MAX, removalMs / SHARE_OF_REMOVAL), figures);
+            // A measurement with a chosen size is made on an idle machine.
+            assertTrue(
+                    Integer.getInteger("keelfs.removal.chunks") == null || worstMs <= CALL_MS_MAX,
+                    figures);
             assertNull(server.fatal());
         }
     }

@@ -225,6 +225,61 @@ final class CommandLineTest {
     }
 
     @Test
+    void theStoreOfAMetadataServerStartedByHandIsPrivate() throws IOException {
+        Path store = fresh("open metadata");
+        Path config =
+                changed("metadata1", "port: 0", "metrics-port: 0", "data-dir: \"" + store + "\"");
+        String started =
+                """
+     umask 022; chmod 755 '%1$s'
+     '%2$s/scripts/keelfs' metadata-server --config '%3$s' 2>/dev/null &
+     while [ ! -e '%1$s/store/CURRENT' ]; do sleep 0.1; done
+     kill $! || true; wait $! || true; find '%1$s' -perm /077
+     """;
+        String root = System.getProperty("keelfs.root");
+        assertEquals("", cluster.shell(started.formatted(store, root, config), SHELL).orThrow());
+    }
+
+    /** The pipe is slow, so the line must be drawn before the end too. */
+    @Test
+    void putAndGetShowProgressOnATerminal() {
+        String keelfs =
+                "'%s/scripts/keelfs' %%s --dir '%s'"
+                        .formatted(System.getProperty("keelfs.root"), cluster.directory());
+        for (String copy :
+                List.of(
+                        "(head -c 9M /dev/zero; sleep 1; head -c 9M /dev/zero) | "
+                                + keelfs.formatted("put")
+                                + " - slow",
+                        keelfs.formatted("get")
+                                + " slow - | (head -c 1M; sleep 1; cat) >/dev/null")) {
+            // The lease of a put that another test has killed lasts for 35 s.
+            String shown =
+                    cluster.shell("script -qec \"" + copy + "\" /dev/null", SHELL.plusSeconds(35))
+                            .orThrow();
+            assertTrue(shown.matches("(?s).*slow: .*/s.*slow: 18.*/s.*"), shown);
+        }
+    }
+
+    @Test
+    void refusedConnectionsDoNotFillTheLog() {
+        String flood =
+                """
+     port=$(sed -n 's/^port: //p' '%s')
+     for i in {1..300}; do
+         { echo no TLS here >&3; cat <&3 >/dev/null || true; } 3<>/dev/tcp/127.0.0.1/$port
+     done
+     """;
+        cluster.shell(flood.formatted(cluster.config("node1")), SHELL).orThrow();
+        long lines =
+                cluster.log("node1")
+                        .lines()
+                        .filter(line -> line.contains("refused a conn"))
+                        .count();
+        assertTrue(lines > 0 && lines < 10, lines + " lines");
+    }
+
+    @Test
     void aCertificateOfAnotherAuthority() throws IOException {
         String pki = directory.resolve("foreign").toString();
         cluster.keelfs("pki", "init", "--pki", pki).orThrow();
