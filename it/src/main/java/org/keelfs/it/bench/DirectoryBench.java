@@ -122,6 +122,10 @@ public final class DirectoryBench {
                 shared("list them with attributes", SharedFiles::list),
                 shared("overwrite them", SharedFiles::overwrite),
                 shared("remove them", SharedFiles::remove),
+                new Named(
+                        "read its new file of 128 MiB",
+                        "MiB/s",
+                        d -> new SharedFiles(d, elsewhere.getOrDefault(d, d)).readLarge()),
                 shared("append to one log in turn", SharedFiles::append),
                 shared("append to one log at once", SharedFiles::appendAtOnce),
                 shared("create in one directory at once", SharedFiles::create));
@@ -154,7 +158,7 @@ public final class DirectoryBench {
     }
 
     /** NaN when one round was wrong. */
-    private static double median(List<Double> rates) {
+    static double median(List<Double> rates) {
         return rates.contains(Double.NaN)
                 ? Double.NaN
                 : rates.stream().sorted().toList().get(rates.size() / 2);

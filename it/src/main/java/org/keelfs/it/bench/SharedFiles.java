@@ -30,6 +30,7 @@ final class SharedFiles {
     private static final int APPENDS = 200;
     private static final int LINES = 5_000;
     private static final int CREATES = 500;
+    private static final int LARGE_MIB = 128;
 
     private final Path here;
     private final Path there;
@@ -79,6 +80,27 @@ final class SharedFiles {
             right &= Arrays.equals(Files.readAllBytes(file), content);
         }
         return rate(DIRECTORIES * FILES, start, right);
+    }
+
+    /** MiB a second. The writer has closed the file without fsync. */
+    double readLarge() throws IOException {
+        Path file = Files.createTempFile(Files.createDirectories(here), "large", "");
+        var block = ByteBuffer.allocateDirect(1 << 20);
+        try (var out = FileChannel.open(file, StandardOpenOption.WRITE)) {
+            for (int i = 0; i < LARGE_MIB; i++) {
+                out.write(block.clear().putInt(0, i));
+            }
+        }
+        boolean right = true;
+        long start = System.nanoTime();
+        try (var in = FileChannel.open(there.resolve(file.getFileName()))) {
+            for (int i = 0; i < LARGE_MIB; i++) {
+                right &= in.read(block.clear()) == block.capacity() && block.getInt(0) == i;
+            }
+            return rate(LARGE_MIB, start, right);
+        } finally {
+            Files.delete(file);
+        }
     }
 
     double list() throws IOException {
