@@ -191,9 +191,24 @@ public final class MetadataCache {
         directories.put(inode, CachedDirectory.newlyMade(parent, entries));
     }
 
-    /** The names that this session has listed in a directory, under any lease. */
-    public NameFilter namesSeen(InodeId directory) {
-        return filters.get(directory, _ -> new NameFilter());
+    /** The names that this mount has listed in a directory under any lease, or null. */
+    public @Nullable NameFilter namesSeen(InodeId directory) {
+        NameFilter seen = filters.getIfPresent(directory);
+        return seen == null || seen.isFull() ? null : seen;
+    }
+
+    /** Begins an empty {@link #namesSeen}. */
+    public NameFilter beginNamesSeen(InodeId directory) {
+        var seen = new NameFilter();
+        filters.put(directory, seen);
+        return seen;
+    }
+
+    /**
+     * The server may have lost an entry that was listed, and may give its position to another name.
+     */
+    public void onServerRestarted() {
+        filters.invalidateAll();
     }
 
     public void forgetDirectory(InodeId inode) {

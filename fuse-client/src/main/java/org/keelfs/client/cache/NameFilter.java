@@ -20,6 +20,7 @@ public final class NameFilter {
     private final BitSet bits = new BitSet(BITS);
 
     private long listedTo;
+    private int listed;
 
     NameFilter() {}
 
@@ -34,7 +35,13 @@ public final class NameFilter {
     /** Adds all entries from {@link #listedTo} up to this position. */
     public synchronized void onListed(List<CachedDirectory.Listed> entries, long position) {
         entries.forEach(entry -> add(entry.name()));
+        listed += entries.size();
         listedTo = Math.max(listedTo, position);
+    }
+
+    /** Whether one absent name in 20 is not known. Removed names stay in the filter. */
+    synchronized boolean isFull() {
+        return listed > BITS / 8;
     }
 
     synchronized void add(Name name) {

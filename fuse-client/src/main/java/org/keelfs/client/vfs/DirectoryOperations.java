@@ -293,13 +293,16 @@ final class DirectoryOperations {
         CachedDirectory cached = vfs.cache().directory(inode);
         long ticket = cached.ticket();
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
-        NameFilter seen =
-                !known && vfs.leases().isContended(inode) ? vfs.cache().namesSeen(inode) : null;
+        boolean inTurns = !known && vfs.leases().isContended(inode);
+        NameFilter seen = inTurns ? vfs.cache().namesSeen(inode) : null;
         long position = seen == null ? 0 : seen.listedTo();
         for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
             DirectoryPage page = fetch(entriesBehind(inode, position));
             known = page.end();
             position = known ? page.lastPosition() : page.endsAt();
+            if (inTurns && seen == null && !known) {
+                seen = vfs.cache().beginNamesSeen(inode);
+            }
             if (seen != null) {
                 seen.onListed(page.entries(), position);
             }

@@ -89,7 +89,7 @@ final class FilesAhead {
             return;
         }
         Walk walk = file.directory.walk();
-        if (opens.goesOn(call)) {
+        if (opens.goesOn(call) && !vfs.leases().isContended(file.parent)) {
             walk.onArrived(file.position);
         }
         int files = walk.onOpened(file.position);
@@ -118,7 +118,7 @@ final class FilesAhead {
         }
         LookWalk walk = file.directory.writes();
         if (!vfs.leases().holds(inode, LeaseMode.WRITE)) {
-            if (changes.goesOn(call)) {
+            if (changes.goesOn(call) && !vfs.leases().isContended(file.parent)) {
                 walk.onArrived(file.position);
             }
             lease(call, inode, file, walk, LeaseMode.WRITE);
