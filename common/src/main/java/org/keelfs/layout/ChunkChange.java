@@ -51,7 +51,7 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A copy of the frozen chunk at a place, in its place.
+     * Replaces a frozen chunk of a file with a copy.
      *
      * @param frozen the chunk that is there
      * @param created first epoch of the copy, in which nobody writes

@@ -46,7 +46,7 @@ public class ChunkRequest {
         return session;
     }
 
-    /** What is to be recorded now. */
+    /** The changes that the driver must record now. */
     public final List<ChunkChange> changes() {
         return pending.values().stream().map(Pending::change).toList();
     }

@@ -63,10 +63,7 @@ public class LayoutRules {
         }
     }
 
-    /**
-     * Whether the asker gets the chunk as readers do, though it may hold WRITE: it cannot write
-     * with what it gets.
-     */
+    /** Whether the session gets a read-only layout, even if it holds WRITE. */
     static boolean asReader(ChunkRow row, Ask ask) {
         return (row.isFrozen() && !ask.changes()) || ask.want().use() == Use.FREEZE;
     }

@@ -61,7 +61,7 @@ public final class LeaseHolder {
         grantPending = true;
     }
 
-    /** {@link #grantPending}. */
+    /** Whether the server has still to grant the lease of this new inode. */
     public boolean isGrantPending() {
         return grantPending;
     }

@@ -22,7 +22,7 @@ public interface LockEffects {
      */
     void waitEnded(SessionId session, InodeId inode, long waiter, boolean granted);
 
-    /** Other sessions need locks of this one. If it is silent, it must not keep them for long. */
+    /** Other sessions wait for locks of this holder. A silent holder must lose them soon. */
     void wanted(SessionId holder);
 
     /** The session lives, but does not hand over its delegation. */

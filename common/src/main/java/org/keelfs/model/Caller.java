@@ -34,7 +34,7 @@ public record Caller(int uid, int gid, int[] groups, long capabilities) {
         return uid == 0;
     }
 
-    public boolean has(Capability capability) {
+    public boolean has(LinuxCapability capability) {
         return (capabilities & capability.bit()) != 0;
     }
 

@@ -5,7 +5,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
-import org.keelfs.model.Capability;
+import org.keelfs.model.LinuxCapability;
 
 /**
  * Checks rights by mode bits, groups, access control lists, capabilities and inode flags, like
@@ -37,11 +37,11 @@ public final class Permissions {
     /** Whether capabilities alone allow the whole mask, as in generic_permission of fs/namei.c. */
     public static boolean overrides(Attributes inode, Caller caller, int mask) {
         boolean reads = inode.isDirectory() ? (mask & Modes.WRITE) == 0 : (mask & ~Modes.READ) == 0;
-        if (reads && caller.has(Capability.DAC_READ_SEARCH)) {
+        if (reads && caller.has(LinuxCapability.DAC_READ_SEARCH)) {
             return true;
         }
         boolean runs = (mask & Modes.EXECUTE) != 0 && !inode.isDirectory();
-        return caller.has(Capability.DAC_OVERRIDE) && (!runs || (inode.mode() & 0111) != 0);
+        return caller.has(LinuxCapability.DAC_OVERRIDE) && (!runs || (inode.mode() & 0111) != 0);
     }
 
     private static boolean allowsByMode(
@@ -68,12 +68,12 @@ public final class Permissions {
     }
 
     static boolean isOwnerOrCapable(InodeRow inode, Caller caller) {
-        return caller.has(Capability.FOWNER) || caller.uid() == inode.attributes().uid();
+        return caller.has(LinuxCapability.FOWNER) || caller.uid() == inode.attributes().uid();
     }
 
     /** Whether the caller may keep a setgid bit for this group. */
     static boolean mayUseGroup(Caller caller, int gid) {
-        return caller.has(Capability.FSETID) || caller.isInGroup(gid);
+        return caller.has(LinuxCapability.FSETID) || caller.isInGroup(gid);
     }
 
     /** may_create of fs/namei.c, for a name that does not exist. */

@@ -8,10 +8,10 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
-import org.keelfs.model.Capability;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.SectorRun;
 
 /**
@@ -88,7 +88,7 @@ public record SetAttributesCommand(
                     "the inode is immutable");
             int privileged = InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY;
             require(
-                    (changed & privileged) == 0 || caller.has(Capability.LINUX_IMMUTABLE),
+                    (changed & privileged) == 0 || caller.has(LinuxCapability.LINUX_IMMUTABLE),
                     Errno.EPERM,
                     "the flags immutable and append-only need CAP_LINUX_IMMUTABLE");
         }
@@ -139,7 +139,7 @@ public record SetAttributesCommand(
     }
 
     private void requireOwnership(InodeRow row, Caller caller) {
-        if (caller.has(Capability.CHOWN)) {
+        if (caller.has(LinuxCapability.CHOWN)) {
             return;
         }
         boolean owner = caller.uid() == row.attributes().uid();

@@ -6,9 +6,9 @@ import java.nio.charset.StandardCharsets;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Caller;
-import org.keelfs.model.Capability;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.Name;
 
 /** Names, limits and rights of extended attributes, as in xattr(7) and fs/xattr.c. */
@@ -66,12 +66,13 @@ public final class Xattrs {
         switch (namespace) {
             case TRUSTED ->
                     require(
-                            caller.has(Capability.SYS_ADMIN),
+                            caller.has(LinuxCapability.SYS_ADMIN),
                             Errno.EPERM,
                             "trusted attributes need CAP_SYS_ADMIN");
             case SECURITY -> {
                 boolean forPrograms = name.equals(CAPABILITY);
-                Capability needed = forPrograms ? Capability.SETFCAP : Capability.SYS_ADMIN;
+                LinuxCapability needed =
+                        forPrograms ? LinuxCapability.SETFCAP : LinuxCapability.SYS_ADMIN;
                 require(caller.has(needed), Errno.EPERM, "this attribute needs CAP_" + needed);
             }
             case SYSTEM -> {

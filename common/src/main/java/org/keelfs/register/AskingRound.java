@@ -5,9 +5,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 
 /**
- * What every round over a replica set does alike: it keeps requests until they are answered, sends
- * what is due again, gives up at its deadline, and finishes exactly once. Confined as its subclass
- * is.
+ * Base class of rounds over a replica set. A round repeats unanswered requests until its deadline,
+ * and finishes exactly once. Confined to its chunk's thread or lock.
  *
  * @param <O> its outcome
  */

@@ -6,10 +6,10 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 
 /**
- * What a layout answer gives a session: one chunk in one epoch.
+ * The right of a session to use one chunk in one epoch.
  *
  * @param whole all sectors of the chunk
- * @param session who it was given to
+ * @param session the holder of the right
  */
 public record ChunkGrant(
         ChunkId chunk, long epoch, ReplicaSet set, SectorRun whole, Mode mode, SessionId session) {

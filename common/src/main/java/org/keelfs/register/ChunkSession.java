@@ -61,7 +61,7 @@ public class ChunkSession {
         StampMap missed = new StampMap();
 
         /**
-         * What it will have missed if the catch-up under way is applied; null while there is none.
+         * The runs that the replica will still lack after its catch-up. Null without a catch-up.
          */
         @Nullable StampMap missedByCatchUp;
 
@@ -200,7 +200,7 @@ public class ChunkSession {
         replicas.forEach(this::boundMissed);
     }
 
-    /** A replica says that it is sealed in this epoch. What it missed stays missed. */
+    /** A replica says that it is sealed in this epoch. Its missed runs stay on record. */
     public void onSealed(NodeId node) {
         replica(node).sealed = true;
     }
@@ -234,7 +234,7 @@ public class ChunkSession {
         replica(target).missedByCatchUp = inheritedMisses(source);
     }
 
-    /** What a target will have missed as its source has. */
+    /** The missed runs that a target inherits from its source. */
     protected StampMap inheritedMisses(NodeId source) {
         return replica(source).missed.copy();
     }
@@ -318,9 +318,9 @@ public class ChunkSession {
     }
 
     /**
-     * Who has which part of the run in full, whatever is on its way: {@link ReadPlan.Ask}, or
-     * {@link ReadPlan.NoSource} where no replica has some sector, which may be only until a write
-     * of it is answered.
+     * Finds the replicas that have each part of the run: {@link ReadPlan.Ask}. Returns {@link
+     * ReadPlan.NoSource} if no replica has some sector, perhaps because its write is still in
+     * flight.
      */
     public ReadPlan sourcesOf(SectorRun run) {
         var parts = new ArrayList<ReadPlan.Part>();

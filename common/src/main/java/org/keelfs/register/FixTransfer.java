@@ -38,8 +38,8 @@ public final class FixTransfer {
         record Have(long sealed, Digest digest) implements Result {}
 
         /**
-         * What was staged before spoiled the digest, and is dropped: start over from the target's
-         * STAMPS.
+         * Fixes that were staged earlier spoiled the digest, and are dropped. Start again from the
+         * target's STAMPS.
          */
         record Mismatch() implements Result {}
 
@@ -290,7 +290,7 @@ public final class FixTransfer {
         return sectors == stamp.run().count();
     }
 
-    /** Fixes the run with what the source sent; what it does not have goes. */
+    /** Replaces the run with the source's values. Sectors that the source lacks are removed. */
     private void take(List<ValueRun> values, SectorRun run) {
         int at = run.first();
         for (ValueRun value : values) {

@@ -1,7 +1,4 @@
 package org.keelfs.register;
 
-/**
- * What a holder of WRITE that left cleanly handed over (rule R4): sealed in this epoch with this
- * digest.
- */
+/** The epoch and digest that a writer hands over with its lease (rule R4). */
 public record Hint(long sealed, Digest digest) {}

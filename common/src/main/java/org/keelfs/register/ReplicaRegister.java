@@ -64,8 +64,8 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * R12: whether this node was a member before it lost data, and no INSTALL has come since. What
-     * it has may be old, and what it does not have it may have had.
+     * R12: whether this node was a member before it lost data, and no INSTALL has come since. Its
+     * sectors may be old or missing.
      */
     protected boolean isMute(Membership membership, @Nullable ReplicaState state) {
         return membership.since() < table.muteEpoch() && isOld(state);
@@ -129,9 +129,8 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Whether a request is to wait until the driver has tried to bring the origin's contents:
-     * {@link #frozen} at the origin, then {@link #onCopy} here. Where they are not, it is carried
-     * out as if there were no origin.
+     * Whether the driver must first try to copy the origin: {@link #frozen} at the origin, then
+     * {@link #onCopy} here. If this node lacks the contents, the request runs without an origin.
      */
     public boolean wantsCopy(RegisterRequest request, Membership membership) {
         boolean votes = request instanceof Promise || request instanceof Stamps;
@@ -145,8 +144,7 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * The digest of the frozen contents; null where this node does not have them: its replica of
-     * the origin missed the seal after which nobody wrote it any more.
+     * The digest of the frozen contents, or null if this replica missed the seal that froze them.
      */
     public @Nullable Digest frozen(Membership.Origin origin) {
         var state = table.state(origin.chunk());

@@ -18,9 +18,8 @@ public interface ReplicaTable {
     long floor();
 
     /**
-     * The epoch since which this node is mute (R12), 0 where it never lost anything. No chunk was
-     * ever sealed in it. What this node has of chunks sealed before counts for nothing, and neither
-     * does that it has nothing of them.
+     * The epoch since which this node is mute (R12), or 0. No chunk was ever sealed in this epoch.
+     * The node has no vote on chunks that were sealed earlier, even on those that it does not have.
      */
     default long muteEpoch() {
         return 0;

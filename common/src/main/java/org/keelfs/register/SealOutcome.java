@@ -5,7 +5,7 @@ import org.keelfs.model.NodeId;
 
 /** How a seal ended. */
 public sealed interface SealOutcome
-        permits SealOutcome.Opened, SealOutcome.LostSealerState, StaleEpoch, QuorumLost {
+        permits SealOutcome.Opened, SealOutcome.SealedByAnother, StaleEpoch, QuorumLost {
     /**
      * The chunk is OPEN in the epoch: report it.
      *
@@ -18,5 +18,5 @@ public sealed interface SealOutcome
      * A replica is already sealed in this epoch with other contents: an earlier sealer of this
      * epoch lost its state. Only a new epoch helps (R3).
      */
-    record LostSealerState() implements SealOutcome {}
+    record SealedByAnother() implements SealOutcome {}
 }

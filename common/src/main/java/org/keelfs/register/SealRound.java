@@ -113,8 +113,7 @@ public class SealRound extends AskingRound<SealOutcome> {
             case RegisterReply.StampsAnswer(var stamps, _, var there) -> {
                 var promise = peer.promise;
                 if (promise != null && !promise.digest().equals(there)) {
-                    // It promised this epoch, so only an INSTALL of this epoch changed it, and not
-                    // ours.
+                    // An INSTALL of another sealer has changed this replica since its promise.
                     lost(out);
                 }
                 peer.stamps = StampMap.of(stamps);
@@ -127,7 +126,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         }
     }
 
-    /** Also where it promised before, and lost its copy since. */
+    /** Marks the replica as empty, even if it has promised before. */
     private void becomeEmpty(NodeId node) {
         sources = sources.stream().filter(source -> !source.equals(node)).toList();
         var peer = peer(node);
@@ -164,16 +163,14 @@ public class SealRound extends AskingRound<SealOutcome> {
         return true;
     }
 
-    /**
-     * A replica is sealed in this epoch, but not by this round: whoever did it lost its state (R3).
-     */
+    /** Whether the round ends when another round has sealed a replica in this epoch (R3). */
     protected boolean sealedByAnother() {
         return true;
     }
 
     private void lost(RoundEffects<SealOutcome> out) {
         if (sealedByAnother()) {
-            finish(new SealOutcome.LostSealerState(), out);
+            finish(new SealOutcome.SealedByAnother(), out);
         }
     }
 
@@ -212,7 +209,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         return promised.size() >= voters.majority();
     }
 
-    /** Who promised, without the silent where a majority remains. */
+    /** The replicas that promised. Silent ones are left out if a majority remains. */
     private List<NodeId> quorum() {
         var promised = new ArrayList<NodeId>();
         var speaking = new ArrayList<NodeId>();

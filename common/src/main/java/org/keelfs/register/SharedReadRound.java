@@ -30,7 +30,7 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     private final List<NodeId> order;
     private @Nullable NodeId reading;
 
-    /** Who sent values last: of a damaged one most likely its sender. */
+    /** The last replica that sent values: the likely source of a damaged value. */
     private @Nullable NodeId readFrom;
 
     /**

@@ -46,20 +46,6 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
         set.nodes().forEach(node -> requests().ask(node, query, nowNs, out));
     }
 
-    /**
-     * Sends the same value under the same timestamp again, after a finish without {@code Stored}
-     * (R6).
-     */
-    void resume(RoundTimes times, long nowNs, RoundEffects<WriteOutcome> out) {
-        Invariant.check(isFinished() && !stored.reached(), "only what is in doubt is sent again");
-        goOn(times);
-        if (write == null) {
-            start(nowNs, out);
-        } else {
-            sendWrite(write, nowNs, out);
-        }
-    }
-
     @Override
     public void onReply(
             NodeId from,

@@ -116,7 +116,10 @@ public final class StampMap {
         return last != null && last.getValue().run().end() > run.first();
     }
 
-    /** What is in the run, cut to it, ascending; sectors without a timestamp are left out. */
+    /**
+     * The timestamps within the range, clipped and ascending. Sectors without a timestamp are left
+     * out.
+     */
     public List<StampRun> within(SectorRun range) {
         var found = overlapping(range);
         found.replaceAll(

@@ -7,7 +7,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -23,7 +22,6 @@ class ChunkSessionLagTest {
     private static final NodeId C = new NodeId(3);
     private static final int RUNS = 2 * ChunkSession.MISSED_RUNS_MAX;
 
-    private final AtomicLong counter = new AtomicLong();
     private final ChunkSession session =
             ChunkSession.created(
                     new ChunkGrant(
@@ -33,7 +31,7 @@ class ChunkSessionLagTest {
                             new SectorRun(0, 4 * RUNS),
                             ChunkGrant.Mode.WRITE,
                             new SessionId(1)),
-                    _ -> counter.incrementAndGet());
+                    new CounterSource());
 
     private List<Timestamp> startApart(int runs) {
         List<Timestamp> timestamps = new ArrayList<>();

@@ -96,7 +96,7 @@ class RegisterRulesTest {
         var session = three.open(5, Mode.WRITE);
         var _ = three.write(session, FIRST, "a");
         var again = three.run(three.sealRound(three.grant(5, Mode.WRITE), null));
-        assertInstanceOf(SealOutcome.LostSealerState.class, again);
+        assertInstanceOf(SealOutcome.SealedByAnother.class, again);
     }
 
     @Test
@@ -146,7 +146,7 @@ class RegisterRulesTest {
             var session = three.open(5, Mode.WRITE);
             var _ = three.write(session, FIRST, "a");
             var whole = session.handOver();
-            var next = ChunkSession.joined(three.grant(5, Mode.WRITE), seen -> seen + 1, whole);
+            var next = ChunkSession.joined(three.grant(5, Mode.WRITE), new CounterSource(), whole);
             assertTrue(next.nextTimestamp().counter() > whole.counter());
             var _ = three.write(next, FIRST, "b");
             assertEquals("b", three.read(next, 0));

@@ -126,7 +126,7 @@ public final class TestReplicas {
     final List<NodeId> down = new ArrayList<>();
     final List<String> sent = new ArrayList<>();
     long createdEpoch;
-    private long counter;
+    private final CounterSource counters = new CounterSource();
     private long nowNs;
 
     public TestReplicas(int count) {
@@ -159,7 +159,7 @@ public final class TestReplicas {
     }
 
     public CounterSource counters() {
-        return seen -> counter = Math.max(counter, seen) + 1;
+        return counters;
     }
 
     public static RoundTimes times() {

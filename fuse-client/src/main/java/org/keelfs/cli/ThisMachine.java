@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What other machines know this one by. */
+/** Name and address of this host in the network. */
 final class ThisMachine {
     private static final int NAME_CHARS_MAX = 48;
 

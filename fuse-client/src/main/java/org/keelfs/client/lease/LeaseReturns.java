@@ -137,7 +137,7 @@ public final class LeaseReturns {
     }
 
     /**
-     * Flushes what the lease covers, and says what the server is to know. Null: nodes or server did
+     * Flushes the inode, and builds the request that returns its lease. Null: nodes or server did
      * not answer.
      */
     private ReturnLeaseRequest.@Nullable Builder prepared(

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One process of the metadata server that is asked for leases and locks from before its start. Only
- * its answer decides: when it does not answer, nothing is lost. Thread-safe.
+ * A restarted metadata server, from which the mount reclaims leases and locks. A timeout is no
+ * refusal. Thread-safe.
  */
 public final class RestartedServer {
     private static final Logger LOG = LoggerFactory.getLogger(RestartedServer.class);

@@ -5,16 +5,17 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -92,11 +93,15 @@ public final class ClientStack implements AutoCloseable {
     /** Time for the server to say for whom the mount waits. */
     private static final long EXPLAIN_MS = 1_000;
 
+    /** Closes the parts, the last opened one first. */
+    private final Deque<Runnable> closers;
+
     private final MountIdentity identity;
     private final RpcTransport transport;
-    private final ScheduledExecutorService timer;
+    private final ScheduledExecutorService timer =
+            Executors.newSingleThreadScheduledExecutor(daemon("keelfs-timer"));
     private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
-    private final ExecutorService notifier;
+
     private final MetadataSession session;
 
     /** For calls that must not wait behind those of programs. */
@@ -104,47 +109,108 @@ public final class ClientStack implements AutoCloseable {
 
     private final Leases leases;
     private final FileLocks locks;
-    private @Nullable ChunkIo chunkIo;
-    private volatile @Nullable BufferedFileData data;
-    private volatile @Nullable Vfs vfs;
-    private volatile @Nullable MountInspector inspector;
-    private @Nullable MetricsEndpoint metrics;
-    private volatile Supplier<DiagnoseReply> diagnosis = DiagnoseReply::getDefaultInstance;
-    private @Nullable CertificateKeeper keeper;
+    private final MetadataCache cache;
+    private final BufferedFileData data;
+    private final Vfs vfs;
+    private final MountInspector inspector;
+    private final Meters meters;
+    private final MountConfig config;
 
-    private ClientStack(MountConfig config, MountIdentity identity, RpcTransport transport) {
-        this.identity = identity;
-        this.transport = transport;
-        this.timer =
-                Executors.newSingleThreadScheduledExecutor(
-                        Thread.ofPlatform().daemon().name("keelfs-timer").factory());
-        this.notifier =
-                Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("keelfs-invalidate").factory());
+    /**
+     * The session sends events from its start. It has no leases before the constructor has ended.
+     */
+    private volatile boolean serving;
+
+    /**
+     * @param closers gets each opened part, so that the caller can close them after a failure
+     */
+    private ClientStack(
+            MountConfig config,
+            String directory,
+            Activity activity,
+            KernelCache kernel,
+            Deque<Runnable> closers)
+            throws IOException {
+        this.config = config;
+        this.closers = closers;
+        byte[] password = readPassword(config.passwordFile());
+        this.identity = MountIdentity.take(config.stateDir());
+        closers.push(identity::close);
+        closers.push(blocking::shutdownNow);
+        ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
+        closers.push(notifier::shutdownNow);
+        this.transport = new RpcTransport(tls(), RpcConfig.DEFAULT);
+        closers.push(transport::close);
+        closers.push(timer::shutdownNow);
+        this.aside =
+                transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
+        this.session = newSession();
+        closers.push(session::close);
+        long timeoutMs = config.operationTimeoutMs();
+        this.leases = new Leases(session, timeoutMs);
+        this.locks = new FileLocks(session, blocking, Host.number(), timeoutMs);
+        session.open();
+        keepCertificate();
+
+        MasterKey master = Keyring.open(session.volume().getKeyring().toByteArray(), password);
+        this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
+        var names = new NamespaceWriter(session, leases, cache, !config.syncNamespace(), timeoutMs);
+        ChunkIo io = newChunkIo(names);
+        closers.push(io::close);
+        this.data =
+                new BufferedFileData(
+                        dataConfig(), io, master, names::isKnownElseSend, blocking, timer);
+        closers.push(data::close);
+        this.inspector = newInspector(directory, activity, io);
+        this.meters =
+                MountMetrics.of(transport.statistics(), data.statistics(), io.rounds(), activity);
+        MetricsEndpoint metrics = MountMetrics.serve(config.metricsPort(), meters);
+        if (metrics != null) {
+            closers.push(metrics::close);
+        }
+        this.vfs =
+                new Vfs(
+                        session,
+                        leases,
+                        locks,
+                        names,
+                        cache,
+                        data,
+                        Clock.SYSTEM,
+                        config.accessRule(),
+                        notifier,
+                        kernel);
+        serving = true;
+    }
+
+    private static ThreadFactory daemon(String name) {
+        return Thread.ofPlatform().daemon().name(name).factory();
+    }
+
+    private TlsIdentity tls() {
+        return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT);
+    }
+
+    private MetadataSession newSession() {
         var sessionConfig =
                 new SessionConfig(
                         config.volume(),
                         identity.id(),
                         config.operationTimeoutMs(),
                         config.leaseMarginMs());
-        this.session =
-                new MetadataSession(
-                        sessionConfig,
-                        new Events(),
-                        handler ->
-                                transport.connect(
-                                        config.metadataHost(),
-                                        config.metadataPort(),
-                                        Role.METADATA,
-                                        METADATA_CONNECTIONS,
-                                        handler),
-                        Clock.SYSTEM,
-                        timer,
-                        blocking);
-        this.aside =
-                transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
-        this.leases = new Leases(session, config.operationTimeoutMs());
-        this.locks = new FileLocks(session, blocking, Host.number(), config.operationTimeoutMs());
+        return new MetadataSession(
+                sessionConfig,
+                new Events(),
+                handler ->
+                        transport.connect(
+                                config.metadataHost(),
+                                config.metadataPort(),
+                                Role.METADATA,
+                                METADATA_CONNECTIONS,
+                                handler),
+                Clock.SYSTEM,
+                timer,
+                blocking);
     }
 
     /** {@link #open(MountConfig, String, Activity, KernelCache)} without an adapter. */
@@ -162,31 +228,18 @@ public final class ClientStack implements AutoCloseable {
      */
     public static ClientStack open(
             MountConfig config, String directory, Activity activity, KernelCache kernel) {
-        byte[] password = readPassword(config.passwordFile());
-        MountIdentity identity = MountIdentity.take(config.stateDir());
+        var closers = new ArrayDeque<Runnable>();
         ClientStack stack = null;
         try {
-            TlsIdentity tls = TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT);
-            stack = new ClientStack(config, identity, new RpcTransport(tls, RpcConfig.DEFAULT));
-            stack.session.open();
-            stack.keepCertificate(config);
-            stack.assemble(config, password, directory, activity, kernel);
+            stack = new ClientStack(config, directory, activity, kernel, closers);
+            stack.startTasks();
             return stack;
         } catch (IOException e) {
             throw new FsException(Errno.EACCES, "certificates cannot be used: " + e.getMessage());
         } finally {
-            if (stack == null || stack.vfs == null) {
-                giveUp(stack, identity);
+            if (stack == null) {
+                closers.forEach(Runnable::run);
             }
-        }
-    }
-
-    private static void giveUp(@Nullable ClientStack stack, MountIdentity identity) {
-        if (stack == null) {
-            identity.close();
-        } else {
-            stack.session.close();
-            stack.closeParts();
         }
     }
 
@@ -203,99 +256,57 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private void assemble(
-            MountConfig config,
-            byte[] password,
-            String directory,
-            Activity activity,
-            KernelCache kernel) {
-        MasterKey master = Keyring.open(session.volume().getKeyring().toByteArray(), password);
-        int chunkBytes = session.volume().getChunkBytes();
-        QuorumConfig quorum = QuorumConfig.of(chunkBytes, config.operationTimeoutMs());
+    private ChunkIo newChunkIo(NamespaceWriter names) {
+        var quorum = QuorumConfig.of(session.volume().getChunkBytes(), config.operationTimeoutMs());
         var nodes =
                 new NodeConnections(
                         (host, port) -> transport.connect(host, port, Role.NODE, NODE_CONNECTIONS),
                         quorum);
-        var cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
-        var names =
-                new NamespaceWriter(
-                        session,
-                        leases,
-                        cache,
-                        !config.syncNamespace(),
-                        config.operationTimeoutMs());
-        var io =
-                new ChunkIo(
-                        quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
-        chunkIo = io;
-        var dataConfig =
-                new DataConfig(
-                        chunkBytes,
-                        config.writeBufferBytes(),
-                        config.cleanCacheBytes(),
-                        config.dirtyAgeMs(),
-                        DataConfig.READ_AHEAD_BYTES_MAX,
-                        config.operationTimeoutMs());
-        var files =
-                new BufferedFileData(
-                        dataConfig, io, master, names::isMadeElseSend, blocking, timer);
-        data = files;
-        inspect(config, directory, activity, cache, io, files);
-        Meters meters =
-                MountMetrics.of(transport.statistics(), files.statistics(), io.rounds(), activity);
-        metrics = MountMetrics.serve(config.metricsPort(), meters);
-        diagnosis = () -> diagnose(config, meters);
-        Vfs core =
-                new Vfs(
-                        session,
-                        leases,
-                        locks,
-                        names,
-                        cache,
-                        data,
-                        Clock.SYSTEM,
-                        config.accessRule(),
-                        notifier,
-                        kernel);
-        vfs = core;
-        // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
-        Thread.ofPlatform().daemon().name("keelfs-sender").start(core.sender());
-        var _ =
-                timer.scheduleWithFixedDelay(
-                        () -> blocking.execute(core::sendSettled), 1, 1, TimeUnit.SECONDS);
+        return new ChunkIo(
+                quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
     }
 
-    private void inspect(
-            MountConfig config,
-            String directory,
-            Activity activity,
-            MetadataCache cache,
-            ChunkIo io,
-            BufferedFileData files) {
+    private DataConfig dataConfig() {
+        return new DataConfig(
+                session.volume().getChunkBytes(),
+                config.writeBufferBytes(),
+                config.cleanCacheBytes(),
+                config.dirtyAgeMs(),
+                DataConfig.READ_AHEAD_BYTES_MAX,
+                config.operationTimeoutMs());
+    }
+
+    private MountInspector newInspector(String directory, Activity activity, ChunkIo io) {
         var reasons =
                 new WaitReasons(
                         new InodeId(session.volume().getRoot()),
                         cache,
                         locks,
                         io,
-                        files,
+                        data,
                         config.metadataHost() + ":" + config.metadataPort(),
                         this::othersInTheWay);
-        var fresh =
-                new MountInspector(
-                        Host.name(),
-                        directory,
-                        Release.VERSION,
-                        activity,
-                        reasons,
-                        transport::certificateUntilMs);
-        inspector = fresh;
+        return new MountInspector(
+                Host.name(),
+                directory,
+                Release.VERSION,
+                activity,
+                reasons,
+                transport::certificateUntilMs);
+    }
+
+    private void startTasks() {
+        // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
+        daemon("keelfs-sender").newThread(vfs.sender()).start();
+        var _ =
+                timer.scheduleWithFixedDelay(
+                        () -> blocking.execute(vfs::sendSettled), 1, 1, TimeUnit.SECONDS);
         blocking.execute(
                 () -> {
                     while (!blocking.isShutdown()) {
                         LockSupport.parkNanos(INSPECTION_NS);
                         try {
-                            fresh.watch();
+                            inspector.watch();
                         } catch (RuntimeException e) {
                             LOG.warn("Cannot tell what programs wait for", e);
                         }
@@ -303,7 +314,7 @@ public final class ClientStack implements AutoCloseable {
                 });
     }
 
-    private DiagnoseReply diagnose(MountConfig config, Meters meters) {
+    private DiagnoseReply diagnosis() {
         byte[] waits = inspector().answer(Name.of(MountInspector.WAITS), 0, 0);
         var more =
                 Map.of(
@@ -336,41 +347,34 @@ public final class ClientStack implements AutoCloseable {
 
     /** Tells what happens on this mount. */
     public MountInspector inspector() {
-        return Objects.requireNonNull(inspector, "not open");
+        return inspector;
     }
 
     public Vfs fileSystem() {
-        Vfs core = vfs;
-        if (core == null) {
-            throw new IllegalStateException("not open");
-        }
-        return core;
+        return vfs;
     }
 
     /** Passes events of the session on to the parts. */
     private final class Events implements SessionListener {
         @Override
         public long writeBackProgress() {
-            BufferedFileData files = data;
-            return files == null ? 0 : files.statistics().storedRuns();
+            return serving ? data.statistics().storedRuns() : 0;
         }
 
         @Override
         public MountReport report() {
-            MountInspector known = inspector;
-            return known == null ? MountReport.getDefaultInstance() : known.report();
+            return serving ? inspector.report() : MountReport.getDefaultInstance();
         }
 
         @Override
         public DiagnoseReply diagnose() {
-            return diagnosis.get();
+            return serving ? diagnosis() : DiagnoseReply.getDefaultInstance();
         }
 
         @Override
         public void onRecalls(List<Recall> recalls) {
-            Vfs core = vfs;
-            if (core != null) {
-                core.leaseReturns().onRecalls(recalls);
+            if (serving) {
+                vfs.leaseReturns().onRecalls(recalls);
             }
         }
 
@@ -382,17 +386,15 @@ public final class ClientStack implements AutoCloseable {
         @Override
         public void onSessionLost() {
             locks.events().onSessionLost();
-            Vfs core = vfs;
-            if (core != null) {
-                core.onSessionLost();
+            if (serving) {
+                vfs.onSessionLost();
             }
         }
 
         @Override
         public void onSuspended() {
-            Vfs core = vfs;
-            if (core != null) {
-                core.onSuspended();
+            if (serving) {
+                vfs.onSuspended();
             }
         }
 
@@ -404,9 +406,9 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public void onServerRestarted(RestartedServer server) {
-            Vfs core = vfs;
-            if (core != null) {
-                core.leaseReturns().reclaimAll(server);
+            if (serving) {
+                cache.onServerRestarted();
+                vfs.leaseReturns().reclaimAll(server);
             }
             locks.events().reclaimAll(server);
         }
@@ -414,7 +416,7 @@ public final class ClientStack implements AutoCloseable {
 
     /** {@link Vfs#takeStores}. Gives up after {@value #STORES_S} s. */
     void takeStores() {
-        var done = blocking.submit(() -> fileSystem().takeStores());
+        var done = blocking.submit(() -> vfs.takeStores());
         for (int i = 0; i < STORES_S && !endsWithinASecond(done); i++) {
             LOG.info("Mapped pages are still to be written");
         }
@@ -425,19 +427,19 @@ public final class ClientStack implements AutoCloseable {
      * everything is durable. Gives up after {@value #STUCK_S} s without progress.
      */
     public List<String> flush() {
-        var done = blocking.submit(() -> fileSystem().flushAll());
+        var done = blocking.submit(() -> vfs.flushAll());
         int last = -1;
         int still = 0;
         while (!done.isDone() && still < STUCK_S) {
             if (endsWithinASecond(done)) {
                 break;
             }
-            int dirty = fileSystem().unsaved().size();
+            int dirty = vfs.unsaved().size();
             still = dirty == last ? still + 1 : 0;
             last = dirty;
             LOG.info("Unmounting: {} files are still to be written", dirty);
         }
-        return fileSystem().unsaved().stream().map(fileSystem()::describe).toList();
+        return vfs.unsaved().stream().map(vfs::describe).toList();
     }
 
     private static boolean endsWithinASecond(java.util.concurrent.Future<?> done) {
@@ -459,42 +461,22 @@ public final class ClientStack implements AutoCloseable {
     @Override
     public void close() {
         try {
-            fileSystem().leaseReturns().giveBackAll();
+            vfs.leaseReturns().giveBackAll();
         } catch (FsException e) {
             LOG.warn("Leases could not be returned: {}", e.getMessage());
         }
-        session.close();
-        closeParts();
+        closers.forEach(Runnable::run);
     }
 
     /** A mount may run for longer than a certificate is good. */
-    private void keepCertificate(MountConfig config) {
-        keeper =
+    private void keepCertificate() {
+        var keeper =
                 new CertificateKeeper(
-                        () -> TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT),
+                        this::tls,
                         config.cert(),
                         CertificateKeeper.over(aside),
                         transport,
                         blocking);
-    }
-
-    private void closeParts() {
-        if (keeper != null) {
-            keeper.close();
-        }
-        timer.shutdownNow();
-        if (metrics != null) {
-            metrics.close();
-        }
-        if (data != null) {
-            data.close();
-        }
-        if (chunkIo != null) {
-            chunkIo.close();
-        }
-        transport.close();
-        notifier.shutdownNow();
-        blocking.shutdownNow();
-        identity.close();
+        closers.push(keeper::close);
     }
 }

@@ -2,7 +2,6 @@ package org.keelfs.client.mount;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -23,7 +22,6 @@ final class SessionLayouts implements LayoutSource {
     private final MetadataSession session;
     private final Leases leases;
     private final NamespaceWriter names;
-    private final AtomicLong counter = new AtomicLong();
 
     SessionLayouts(MetadataSession session, Leases leases, NamespaceWriter names) {
         this.session = session;
@@ -33,7 +31,7 @@ final class SessionLayouts implements LayoutSource {
 
     @Override
     public CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants) {
-        return session.callAsync(RpcMethod.LAYOUT, id -> afterMade(id, wants), LayoutReply.parser())
+        return session.callAsync(RpcMethod.LAYOUT, id -> whenKnown(id, wants), LayoutReply.parser())
                 .thenApply(LayoutReply::getLayoutsList);
     }
 
@@ -41,8 +39,8 @@ final class SessionLayouts implements LayoutSource {
      * The server has no layout for a file that it does not know yet. Before a truncation it has the
      * old one.
      */
-    private LayoutRequest afterMade(long sessionId, List<LayoutWant> wants) {
-        names.awaitMade(wants.stream().map(want -> new InodeId(want.getInode())).toList());
+    private LayoutRequest whenKnown(long sessionId, List<LayoutWant> wants) {
+        names.awaitKnownToServer(wants.stream().map(want -> new InodeId(want.getInode())).toList());
         return LayoutRequest.newBuilder().setSession(sessionId).addAllWants(wants).build();
     }
 
@@ -63,11 +61,6 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public long session() {
         return session.id();
-    }
-
-    @Override
-    public long nextCounterAbove(long seen) {
-        return counter.accumulateAndGet(seen, (own, other) -> Math.max(own, other) + 1);
     }
 
     @Override

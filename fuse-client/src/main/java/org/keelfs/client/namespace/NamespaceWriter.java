@@ -359,7 +359,7 @@ public final class NamespaceWriter {
     }
 
     /** Waits until the server knows these inodes, and their truncations. */
-    public void awaitMade(Collection<InodeId> inodes) {
+    public void awaitKnownToServer(Collection<InodeId> inodes) {
         if (idle) {
             return;
         }
@@ -376,7 +376,7 @@ public final class NamespaceWriter {
      * Whether the server knows this inode and its truncations. If not, the commands leave soon.
      * Never waits.
      */
-    public boolean isMadeElseSend(InodeId inode) {
+    public boolean isKnownElseSend(InodeId inode) {
         if (idle) {
             return true;
         }

@@ -55,7 +55,7 @@ final class ChunkOpener {
     private final LayoutSource layouts;
     private final QuorumConfig config;
     private final ScheduledExecutorService timer;
-    private final CounterSource counters;
+    private final CounterSource counters = new CounterSource();
     private final RoundStatistics rounds = new RoundStatistics();
     private final Map<OpenChunk, CompletableFuture<?>> renewing = new ConcurrentHashMap<>();
 
@@ -91,7 +91,6 @@ final class ChunkOpener {
         this.config = config;
         this.timer = timer;
         this.shared = new OpenChunk.Shared(layouts, nodes, ticker, config, this::renewInBackground);
-        this.counters = layouts::nextCounterAbove;
     }
 
     RoundStatistics rounds() {
@@ -327,7 +326,7 @@ final class ChunkOpener {
                     opening.state.opened(opening.result, chunk);
                 }
             }
-            case SealOutcome.LostSealerState _ ->
+            case SealOutcome.SealedByAnother _ ->
                     again(opening, "its sealer state is lost", chunk.epoch());
             case StaleEpoch(long promised) ->
                     again(opening, "epoch " + promised + " is promised", chunk.epoch());

@@ -24,9 +24,6 @@ public interface LayoutSource {
     /** The mount's session number, for timestamps. */
     long session();
 
-    /** A counter above {@code seen} that was never returned before. */
-    long nextCounterAbove(long seen);
-
     /** Server time, milliseconds since 1970, for the expiry of capabilities. */
     long serverTimeMs();
 

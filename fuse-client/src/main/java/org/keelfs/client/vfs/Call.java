@@ -3,7 +3,7 @@ package org.keelfs.client.vfs;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.model.Caller;
-import org.keelfs.model.Capability;
+import org.keelfs.model.LinuxCapability;
 
 /**
  * The caller of an operation, and whether the current thread may wait.
@@ -37,7 +37,7 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
 
     /** Whether to clear setuid and setgid, in calls where the kernel does not say this. */
     boolean mustKillSuidGid() {
-        return !caller.has(Capability.FSETID);
+        return !caller.has(LinuxCapability.FSETID);
     }
 
     /** Called before everything that can wait. Throws {@link WouldBlock} on a reader thread. */

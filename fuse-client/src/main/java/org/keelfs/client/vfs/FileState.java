@@ -41,7 +41,7 @@ final class FileState implements AutoCloseable {
     private volatile boolean atimeUnsent;
 
     /**
-     * @param states of which this is one
+     * @param states the table that holds this state
      */
     FileState(InodeId inode, FileStates states) {
         this.inode = inode;

@@ -61,7 +61,7 @@ final class LockOperations {
     /** The server has no locks for a file that it does not know yet. */
     private void beforeAsking(Call call, InodeId inode) {
         call.beforeWait();
-        names.awaitMade(List.of(inode));
+        names.awaitKnownToServer(List.of(inode));
     }
 
     private static LockWant want(

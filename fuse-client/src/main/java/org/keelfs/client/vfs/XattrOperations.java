@@ -5,8 +5,8 @@ import java.util.Map;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.namespace.NamespaceWriter;
-import org.keelfs.model.Capability;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.LinuxCapability;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
@@ -39,7 +39,7 @@ final class XattrOperations {
     /** Trusted attributes are shown to CAP_SYS_ADMIN only, as xattr(7) says. */
     List<Name> list(Call call, InodeId inode) {
         Map<Name, byte[]> xattrs = reader.xattrs(call, inode);
-        boolean all = call.caller().has(Capability.SYS_ADMIN);
+        boolean all = call.caller().has(LinuxCapability.SYS_ADMIN);
         return xattrs.keySet().stream()
                 .filter(name -> all || !name.toString().startsWith("trusted."))
                 .sorted()

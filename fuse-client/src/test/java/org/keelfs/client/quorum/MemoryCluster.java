@@ -61,7 +61,6 @@ public final class MemoryCluster implements AutoCloseable {
     /** Runs once when a search for chunks is decided and not yet answered. */
     public final AtomicReference<@Nullable Runnable> behindFind = new AtomicReference<>();
 
-    private final AtomicLong counters = new AtomicLong();
     private final AtomicLong sessions = new AtomicLong();
     private final Map<ChunkState.Place, Row> rows = new HashMap<>();
     private int firstMember = 1;
@@ -158,11 +157,6 @@ public final class MemoryCluster implements AutoCloseable {
         @Override
         public long session() {
             return session;
-        }
-
-        @Override
-        public long nextCounterAbove(long seen) {
-            return counters.accumulateAndGet(seen, (own, other) -> Math.max(own, other) + 1);
         }
 
         @Override

@@ -6,7 +6,6 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -20,6 +19,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
+import org.keelfs.register.CounterSource;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RoundTimes;
@@ -49,7 +49,6 @@ class RoundDriverTest {
 
     /** A chunk that tells of each request just before it is sent. */
     private final class Chunk extends OpenChunk {
-        private final AtomicLong counter = new AtomicLong();
         private volatile Consumer<NodeId> beforeSending = _ -> {};
 
         Chunk() {
@@ -63,7 +62,7 @@ class RoundDriverTest {
                             new SectorRun(0, 256),
                             ChunkGrant.Mode.WRITE,
                             new SessionId(1)));
-            open(ChunkSession.created(grant(), _ -> counter.incrementAndGet()));
+            open(ChunkSession.created(grant(), new CounterSource()));
         }
 
         @Override

@@ -93,7 +93,7 @@ final class LossyModel<S> {
         return !call.isOpen() && call.arguments().contains("dsync");
     }
 
-    /** What another mount uses a part, all that was done to it, and before that, is on record. */
+    /** When another mount uses a part, all changes up to the last one of this part are durable. */
     private List<Change<S>> without(List<Change<S>> unsynced, int user, int parts) {
         var left = new ArrayList<Change<S>>();
         for (int i = 0; i < unsynced.size(); i++) {

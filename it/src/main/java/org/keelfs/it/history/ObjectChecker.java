@@ -114,7 +114,7 @@ public final class ObjectChecker<S> {
         while (head.next != head) {
             Node end = at.end;
             if (end == null) {
-                // What has not found its place before its own end needs another order before it.
+                // The call ended before it found a place. Try another order of the earlier calls.
                 Taken<S> last = backtrack(done);
                 if (last == null) {
                     return false;
@@ -139,7 +139,7 @@ public final class ObjectChecker<S> {
         return true;
     }
 
-    /** Wherever it is put; what it saw is seen here as well as anywhere. */
+    /** Whether the call leaves the state unchanged in any order. */
     private static boolean changesNothing(RecordedCall call) {
         return !call.isOpen() && (call.isObserver() || call.errno() != 0);
     }

@@ -451,8 +451,7 @@ final class SimClient {
     }
 
     /**
-     * Who waited for the lease may use it once, even if it was recalled meanwhile: else nobody gets
-     * on.
+     * A waiting call uses the lease once, even after a recall. Otherwise no client makes progress.
      */
     void serve() {
         boolean recalled = leaving;

@@ -140,7 +140,7 @@ final class SimHealing {
         }
         SealPlan plan =
                 cluster.healed()
-                        ? cluster.rules.mend(grant, cluster.times())
+                        ? new SealPlan(grant, from, from.nodes(), null, cluster.times())
                         : new SealPlan(grant, from, null, cluster.times());
         return opens ? cluster.rules.sealCopy(plan) : cluster.rules.seal(plan);
     }

@@ -41,6 +41,7 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.CounterSource;
 import org.keelfs.register.FenceOutcome;
 import org.keelfs.register.FenceRound;
 import org.keelfs.register.Membership;
@@ -528,7 +529,7 @@ final class SimMetadata implements SimLeases.Port {
                         ChunkGrant.Mode.READ,
                         HEALER);
         var nodes = row.replicas().nodes();
-        var parts = new SimRules.SessionParts(grant, seen -> seen + 1, 1, false, nodes, null);
+        var parts = new SimRules.SessionParts(grant, new CounterSource(), 1, false, nodes, null);
         var target = nodes.get(cluster.scheduler.below(nodes.size()));
         run(
                 new CatchUp(new SimRules.SimSession(parts), target, cluster.times()),

@@ -63,15 +63,7 @@ public class SimRules {
 
     /** Counters of one mount. */
     public CounterSource counters() {
-        return new CounterSource() {
-            private long last;
-
-            @Override
-            public long nextAbove(long seen) {
-                last = Math.max(last, seen) + 1;
-                return last;
-            }
-        };
+        return new CounterSource();
     }
 
     // ---- storage nodes ----
@@ -159,11 +151,6 @@ public class SimRules {
 
     public boolean awaitsFence(GarbageRow garbage) {
         return garbage.awaitsFence();
-    }
-
-    /** Brings all replicas to the same contents. */
-    public SealPlan mend(ChunkGrant grant, RoundTimes times) {
-        return new SealPlan(grant, grant.set(), grant.set().nodes(), null, times);
     }
 
     /** Seals the chunk on a new replica set, which is committed afterwards. */

@@ -87,7 +87,7 @@ public final class Layouts {
     }
 
     /**
-     * Who asks.
+     * The session that requests a layout.
      *
      * @param volume that it mounts
      * @param certificate SHA-256 of its certificate, 32 bytes

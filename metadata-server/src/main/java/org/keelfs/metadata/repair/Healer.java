@@ -112,7 +112,7 @@ public final class Healer {
         return needsSpare(row);
     }
 
-    /** Also while a member has not told yet what it cannot read: it may have restarted. */
+    /** Also true until each member has reported its unreadable sectors since its start. */
     private boolean needsSpare(ChunkRow row) {
         return moving.contains(row.id())
                 || !nodes.haveReported(row.replicas())
@@ -156,7 +156,7 @@ public final class Healer {
         return nodes.leaving(afterMs, clock);
     }
 
-    /** What is missing to go on; empty: nothing. */
+    /** The reason why healing cannot continue, or empty. */
     public String needs() {
         return round.needs().isEmpty() ? neededBefore : round.needs();
     }

@@ -138,7 +138,7 @@ public final class Scrubber implements AutoCloseable {
     }
 
     /**
-     * Follows what is stored and the time that is left.
+     * Sets the rate from the stored bytes and the time that is left.
      *
      * @param share of the chunks that are to be read in this round
      */

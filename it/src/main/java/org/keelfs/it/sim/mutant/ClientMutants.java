@@ -118,7 +118,12 @@ final class ClientMutants {
     static final class CounterReused extends SimRules {
         @Override
         public CounterSource counters() {
-            return seen -> seen + 1;
+            return new CounterSource() {
+                @Override
+                public long nextAbove(long seen) {
+                    return seen + 1;
+                }
+            };
         }
     }
 

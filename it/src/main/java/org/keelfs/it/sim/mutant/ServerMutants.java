@@ -127,8 +127,9 @@ final class ServerMutants {
     /** Replicas are mended only as far as a majority needs it. */
     static final class MendsMajority extends SimRules {
         @Override
-        public SealPlan mend(ChunkGrant grant, RoundTimes times) {
-            return new SealPlan(grant, grant.set(), null, times);
+        public SealRound seal(SealPlan plan) {
+            return new SealRound(
+                    new SealPlan(plan.grant(), plan.voters(), plan.hint(), plan.times()));
         }
     }
 

@@ -1,7 +1,7 @@
 package org.keelfs.model;
 
 /** Linux capabilities that matter to the file system, with the numbers of capabilities(7). */
-public enum Capability {
+public enum LinuxCapability {
     CHOWN(0),
     DAC_OVERRIDE(1),
     DAC_READ_SEARCH(2),
@@ -14,7 +14,7 @@ public enum Capability {
 
     private final long bit;
 
-    Capability(int number) {
+    LinuxCapability(int number) {
         this.bit = 1L << number;
     }
 
