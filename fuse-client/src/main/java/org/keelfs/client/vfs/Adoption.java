@@ -25,13 +25,13 @@ final class Adoption {
     /** Two changes within this time count as the beginning of many. */
     private static final long TOGETHER_NS = 2_000_000_000L;
 
-    /** A program in a loop makes its next change within this time. */
-    private static final long NEXT_CHANGE_NS = 1_000_000;
+    /** A program in a loop makes its next change within this time, also on a busy host. */
+    private static final long NEXT_CHANGE_NS = 3_000_000;
 
     /**
-     * A look at a directory this soon after a change is taken for the beginning of the next one.
+     * A look at a directory this soon after a change is taken for the beginning of the next one. The change itself may have waited for a turn.
      */
-    private static final long LOOK_NS = 10_000_000;
+    private static final long LOOK_NS = 50_000_000;
 
     /** A turn with fewer changes is short: it did not pay for the move of the lease. */
     private static final int CHANGES_MIN = 4;
