@@ -159,4 +159,17 @@ class LeaseHolderTest {
         assertTrue(holder.onGrant(LeaseMode.READ, 1));
         holder.invariants();
     }
+
+    @Test
+    void callsGoOnInTheLastTurnAndNotAfterIt() {
+        assertTrue(holder.onGrant(LeaseMode.WRITE, 1));
+        assertTrue(holder.onRecall(1, LeaseMode.NONE));
+        holder.beginLastTurn();
+        assertFalse(holder.onRecall(1, LeaseMode.NONE));
+        assertTrue(holder.onGrant(LeaseMode.WRITE, 1), "a listing may still be cached");
+        assertTrue(holder.tryUse(LeaseMode.WRITE, false));
+        holder.endTurn();
+        assertFalse(holder.tryUse(LeaseMode.READ, false));
+        assertFalse(holder.onGrant(LeaseMode.WRITE, 1));
+    }
 }

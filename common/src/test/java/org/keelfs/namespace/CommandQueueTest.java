@@ -51,4 +51,31 @@ class CommandQueueTest {
         assertFalse(queue.isFull());
         queue.invariants();
     }
+
+    private long truncate(InodeId file) {
+        var outcome = new CommandOutcome(null, null, null, null, null, 0);
+        return queue.add("truncate", outcome, List.of(file), file, null, 100, 0);
+    }
+
+    /**
+     * The bytes of the renamed file may wait for one LAYOUT together with those of the truncated
+     * one.
+     */
+    @Test
+    void aTruncationLeavesBeforeAnyBytesAreWaitedFor() {
+        long _ = truncate(new InodeId(2));
+        replace(new InodeId(3), null);
+        queue.want(2);
+        assertEquals(Set.of(), Objects.requireNonNull(queue.next(0)).flushes());
+    }
+
+    @Test
+    void layoutsWaitForTheLastTruncation() {
+        var file = new InodeId(2);
+        queue.want(truncate(file));
+        var first = Objects.requireNonNull(queue.next(0));
+        long second = truncate(file);
+        queue.onAnswered(first);
+        assertEquals(second, queue.making(file));
+    }
 }

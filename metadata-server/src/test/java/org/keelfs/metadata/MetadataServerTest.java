@@ -507,6 +507,11 @@ class MetadataServerTest {
         assertEquals(0, a.layout(file, 0, true, 0).getErrno());
         b.acquireAsync(file, LeaseMode.WRITE).get(8, TimeUnit.SECONDS);
         assertEquals(RpcStatus.BUSY, statusOf(() -> b.submit(TestServer.truncateCommand(file))));
+        // The trim bound keeps a mount from deciding this truncation itself.
+        assertTrue(b.acquire(file, LeaseMode.WRITE).getLease().getTrimBound() > 0);
+        var decided = TestServer.truncateCommand(file);
+        decided.getSetAttributesBuilder().setDecided(true);
+        assertEquals(0, b.submit(decided).getResults(0).getErrno(), "a queue waits for no node");
     }
 
     @ParameterizedTest

@@ -29,7 +29,8 @@ final class Adoption {
     private static final long NEXT_CHANGE_NS = 3_000_000;
 
     /**
-     * A look at a directory this soon after a change is taken for the beginning of the next one. The change itself may have waited for a turn.
+     * A look at a directory this soon after a change is taken for the beginning of the next one.
+     * The change itself may have waited for a turn.
      */
     private static final long LOOK_NS = 50_000_000;
 
