@@ -402,7 +402,19 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
                 || replyBytes.get() > config.replyBytesMax();
     }
 
+    /**
+     * Ends this burst of reads. A burst may have 70,000 small calls, and other connections would
+     * wait for all of them.
+     */
+    private void letOthersRead() {
+        if (channel.config().isAutoRead()) {
+            channel.config().setAutoRead(false);
+            onLoop(() -> channel.config().setAutoRead(true));
+        }
+    }
+
     private void refuse(long id, RpcStatus status, String text) {
+        letOthersRead();
         if (ready.size() > UNREAD_FACTOR * config.incomingCallsMax()) {
             closeAs("sends calls and does not read the answers");
             return;
