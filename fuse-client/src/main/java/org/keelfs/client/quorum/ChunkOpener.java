@@ -55,7 +55,13 @@ final class ChunkOpener {
     private final LayoutSource layouts;
     private final QuorumConfig config;
     private final ScheduledExecutorService timer;
-    private final CounterSource counters = new CounterSource();
+    private final CounterSource counters =
+            new CounterSource() {
+                @Override
+                public synchronized long nextAbove(long seen) {
+                    return super.nextAbove(seen);
+                }
+            };
     private final RoundStatistics rounds = new RoundStatistics();
     private final Map<OpenChunk, CompletableFuture<?>> renewing = new ConcurrentHashMap<>();
 
