@@ -130,7 +130,8 @@ final class KernelInvalidationTest {
         grant(LeaseMode.WRITE);
         try (LeaseEntry _ = entry.lock()) {
             entry.noteContended(LeaseGrant.newBuilder().setContended(true).build());
-            assertTrue(entry.holder.onRecall(1, LeaseMode.NONE));
+            assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
+            assertTrue(entry.onRecall(1, LeaseMode.NONE));
             assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
         }
         long beganNs = System.nanoTime();

@@ -116,7 +116,8 @@ final class MountFaultTest {
     /** Ctrl-C during {@code command > file}, while the metadata server does not answer. */
     @Test
     void aKilledTruncationLeavesOneContentForAllMounts() {
-        shell("head -c 4000000 /dev/urandom > $A/t; sync $A/t").orThrow();
+        // Only a file of more than one chunk makes the mount wait for the server.
+        shell("head -c 4000000 /dev/urandom > $A/t; truncate -s 65M $A/t; sync $A/t").orThrow();
         cluster.pause("metadata1");
         try {
             String kill =
