@@ -6,7 +6,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * What a seal has to do.
+ * The chunk, replicas and time limits of one seal.
  *
  * @param grant its set is the new one if the replica set changes (R9)
  * @param voters the set in force, a majority of which promises

@@ -66,8 +66,8 @@ public final class WriteRound extends AskingRound<WriteOutcome> {
     }
 
     /**
-     * Repeats a write that ended without {@code Stored}, at the replicas that have not acknowledged
-     * it (R6). Finishes at once if late answers have made a majority.
+     * Repeats a write that ended without {@code Stored}. Only replicas without an acknowledgement
+     * are asked (R6). Finishes at once if late answers have made a majority.
      */
     public void resume(RoundTimes times, long nowNs, RoundEffects<WriteOutcome> out) {
         Invariant.check(isFinished() && !reported, "only what is in doubt is sent again");

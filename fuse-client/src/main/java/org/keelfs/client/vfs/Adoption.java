@@ -51,7 +51,7 @@ final class Adoption {
     /** Directories remembered; about 100 bytes each. */
     private static final int REMEMBERED_MAX = 10_000;
 
-    /** What this mount did in a directory. */
+    /** Changes and turns of this mount in one directory. */
     private static final class Seen {
         long lastChangeNs = Long.MIN_VALUE / 2;
         long pauseEndNs = Long.MIN_VALUE / 2;

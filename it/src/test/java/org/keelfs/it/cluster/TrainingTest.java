@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * The training that scripts/up runs before the first cluster of a build (docs/decisions/0060)
- * leaves nothing behind, however it ends.
+ * cleans up after an interrupt. After kill -9 the next training cleans up.
  */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class TrainingTest {
@@ -49,7 +49,9 @@ final class TrainingTest {
      * Starts up, and sends a signal to the training when the cluster of the training has a process.
      */
     private void signalTraining(String signal) throws IOException {
-        Files.deleteIfExists(part("metadata1.pid"));
+        // Only up makes this file. A part of a killed training could write its pid file again.
+        Path begun = caches.resolve("work/run/log/node3.log");
+        Files.deleteIfExists(begun);
         String script =
                 """
      set -m
@@ -60,13 +62,8 @@ final class TrainingTest {
      flock '%s/lock' true
      """;
         Path up = Path.of(System.getProperty("keelfs.root", "."), "scripts/up").toAbsolutePath();
-        String filled =
-                script.formatted(up, cluster.directory(), part("metadata1.pid"), signal, caches);
+        String filled = script.formatted(up, cluster.directory(), begun, signal, caches);
         Shell.run(directory, cluster.environment(), List.of("bash", "-c", filled), BEGUN).orThrow();
-    }
-
-    private Path part(String pidFile) {
-        return caches.resolve("work/run/pid").resolve(pidFile);
     }
 
     private void assertNothingIsLeft() throws IOException {

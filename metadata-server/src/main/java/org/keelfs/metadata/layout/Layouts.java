@@ -336,6 +336,7 @@ public final class Layouts {
         List<ChunkChange> changes = new ArrayList<>(given.size() + returns.size());
         given.forEach(whole -> changes.add(new ChunkChange.HandOver(whole, writer.value())));
         for (ReturnLeaseRequest written : returns) {
+            // The bound falls only together with a hand-over. An idle holder costs no command.
             if (written.getTrimmed() && written.getHandOversCount() > 0) {
                 changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));
             }
