@@ -1,12 +1,12 @@
 package org.keelfs.lease;
 
 import org.jspecify.annotations.Nullable;
-import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 
-/** The lease of one session on one inode. Owned by the lease table. */
+/** The lease of one session on one object. Owned by the lease table. */
 final class HeldLease {
     final LeaseSession session;
-    final InodeId inode;
+    final Leasable object;
     final long since;
     LeaseMode mode;
     long generation;
@@ -16,15 +16,15 @@ final class HeldLease {
 
     long recalledNs;
 
-    HeldLease(LeaseSession session, InodeId inode, LeaseMode mode, long since) {
+    HeldLease(LeaseSession session, Leasable object, LeaseMode mode, long since) {
         this.session = session;
-        this.inode = inode;
+        this.object = object;
         this.since = since;
         this.mode = mode;
     }
 
     LeaseState state() {
-        return new LeaseState(inode, mode, generation, since);
+        return new LeaseState(object.inode(), mode, generation, since);
     }
 
     /** Whether {@code other} must wait until this lease is returned. */

@@ -1,19 +1,13 @@
 package org.keelfs.lease;
 
 import java.util.List;
-import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
  * Outputs of the lease table. The driver carries them out in this order, before its next input. No
  * output calls back into the table.
  */
-public interface LeaseEffects {
-    /**
-     * Ask the holder to return this generation; {@code keep} may stay. The table may repeat a
-     * recall.
-     */
-    void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep);
+public interface LeaseEffects extends RecallEffects {
 
     /**
      * The request may continue.

@@ -11,6 +11,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
@@ -34,10 +35,10 @@ final class LeaseQueues {
     private static final int RECALLED_TOGETHER_MAX = 1_000;
 
     private final LeaseTableConfig config;
-    private final Map<InodeId, LeasedInode> inodes = new LinkedHashMap<>();
+    private final Map<Leasable, LeasedInode> inodes = new LinkedHashMap<>();
     private final Map<Long, LeaseRequest> requests = new LinkedHashMap<>();
     private final Map<Long, LeaseRequest> applying = new LinkedHashMap<>();
-    private final ArrayDeque<InodeId> touched = new ArrayDeque<>();
+    private final ArrayDeque<Leasable> touched = new ArrayDeque<>();
     private final Contention contention = new Contention();
     private final LongSupplier lastEpoch;
 
@@ -140,8 +141,11 @@ final class LeaseQueues {
         }
     }
 
-    /** Grants a lease of before the restart. Null when another session has a conflicting one. */
-    @Nullable HeldLease reclaim(LeaseSession session, InodeId id, LeaseMode mode) {
+    /**
+     * Grants a lease above all limits, and before all waiting requests. Null when another session
+     * has a conflicting one.
+     */
+    @Nullable HeldLease grantAtOnce(LeaseSession session, Leasable id, LeaseMode mode) {
         for (HeldLease lease : inode(id).holders) {
             if (!lease.session.id.equals(session.id) && !lease.mode.isCompatible(mode)) {
                 return null;
@@ -150,7 +154,7 @@ final class LeaseQueues {
         return hold(session, id, mode);
     }
 
-    @Nullable HeldLease tryGrant(LeaseSession session, InodeId id, LeaseMode mode) {
+    @Nullable HeldLease tryGrant(LeaseSession session, Leasable id, LeaseMode mode) {
         LeasedInode inode = inodes.get(id);
         HeldLease own = inode == null ? null : inode.of(session);
         if (own != null && own.recallKeep == null && own.mode.covers(mode)) {
@@ -162,12 +166,7 @@ final class LeaseQueues {
 
     /** Grants WRITE on a new inode of the session. Null when another session has a lease on it. */
     @Nullable HeldLease grantMade(LeaseSession session, InodeId id, long nowNs, LeaseEffects out) {
-        for (HeldLease lease : inode(id).holders) {
-            if (!lease.session.id.equals(session.id)) {
-                return null;
-            }
-        }
-        HeldLease made = hold(session, id, LeaseMode.WRITE);
+        HeldLease made = grantAtOnce(session, id, LeaseMode.WRITE);
         touch(id);
         recallOverflow(session, nowNs, out);
         return made;
@@ -175,8 +174,8 @@ final class LeaseQueues {
 
     /** Takes a lease back. Returns what the session keeps: READ under a new generation, or null. */
     @Nullable HeldLease giveBack(HeldLease lease, LeaseReturn how) {
-        lease.session.recalled.remove(lease.inode);
-        touch(lease.inode);
+        lease.session.recalled.remove(lease.object);
+        touch(lease.object);
         if (how.inDoubt()) {
             certainSince = lastGeneration + 1;
         }
@@ -190,13 +189,25 @@ final class LeaseQueues {
         return lease;
     }
 
+    /** The lease on the file locks of an inode, or null. */
+    @Nullable HeldLease onLocksOf(InodeId id) {
+        LeasedInode locks = inodes.get(new Leasable.Locks(id));
+        return locks == null || locks.holders.isEmpty() ? null : locks.holders.getFirst();
+    }
+
+    /** Ends a lease on file locks. No request waits for such a lease. */
+    void dropLocks(HeldLease lease) {
+        drop(lease);
+        maybeForget(lease.object);
+    }
+
     void dropAll(LeaseSession session) {
         for (HeldLease lease : List.copyOf(session.leases.values())) {
-            if (lease.mode != LeaseMode.READ) {
+            if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
                 certainSince = lastGeneration + 1;
             }
             drop(lease);
-            touch(lease.inode);
+            touch(lease.object);
         }
     }
 
@@ -248,7 +259,7 @@ final class LeaseQueues {
                     Invariant.check(
                             !lease.conflicts(head.session, need.kind()) || asked,
                             "a conflicting lease on %s is not recalled",
-                            lease.inode);
+                            lease.object);
                 }
             }
         }
@@ -284,7 +295,7 @@ final class LeaseQueues {
     }
 
     /** Makes {@link #settle} look at the queue of this inode again. */
-    private void touch(InodeId id) {
+    private void touch(Leasable id) {
         touched.add(id);
     }
 
@@ -297,7 +308,7 @@ final class LeaseQueues {
      */
     void settle(long nowNs, LeaseEffects out) {
         while (!touched.isEmpty()) {
-            InodeId id = touched.removeFirst();
+            Leasable id = touched.removeFirst();
             LeasedInode inode = inodes.get(id);
             LeaseRequest done = inode == null ? null : firstReady(inode);
             if (done != null) {
@@ -354,7 +365,7 @@ final class LeaseQueues {
     }
 
     /** Gives the session at least this mode. */
-    private HeldLease hold(LeaseSession session, InodeId id, LeaseMode mode) {
+    private HeldLease hold(LeaseSession session, Leasable id, LeaseMode mode) {
         HeldLease lease = session.leases.get(id);
         if (lease == null) {
             lease = new HeldLease(session, id, mode, lastEpoch.getAsLong());
@@ -376,9 +387,9 @@ final class LeaseQueues {
             return;
         }
         LeaseRequest head = inode.queue.firstEntry().getValue();
-        var need = new LeaseNeed(inode.id, head.kindFor(inode.id));
+        var need = new LeaseNeed(inode.id.inode(), head.kindFor(inode.id.inode()));
         if (recallFor(head.session, need, nowNs, out) && !need.kind().isCommand()) {
-            contention.onHandOver(inode.id, nowNs);
+            contention.onHandOver(need.inode(), nowNs);
         }
     }
 
@@ -399,7 +410,7 @@ final class LeaseQueues {
         return first;
     }
 
-    private void recall(HeldLease lease, LeaseMode keep, long nowNs, LeaseEffects out) {
+    void recall(HeldLease lease, LeaseMode keep, long nowNs, RecallEffects out) {
         LeaseSession session = lease.session;
         if (session.evicting || (lease.recallKeep != null && keep.covers(lease.recallKeep))) {
             return;
@@ -409,12 +420,12 @@ final class LeaseQueues {
             if (session.recalled.isEmpty()) {
                 session.recallsSentNs = nowNs;
             }
-            session.recalled.put(lease.inode, lease);
+            session.recalled.put(lease.object, lease);
         }
         lease.recallKeep = keep;
-        out.recall(session.id, lease.inode, lease.generation, keep);
-        if (lease.mode == LeaseMode.WRITE) {
-            makeUrgent(session, lease.inode);
+        out.recall(session.id, lease.object, lease.generation, keep);
+        if (lease.mode == LeaseMode.WRITE && lease.object instanceof InodeId inode) {
+            makeUrgent(session, inode);
         }
     }
 
@@ -473,14 +484,14 @@ final class LeaseQueues {
         session.recallsSentNs = nowNs;
         for (HeldLease lease : session.recalled.values()) {
             LeaseMode keep = lease.recallKeep == null ? LeaseMode.NONE : lease.recallKeep;
-            out.recall(session.id, lease.inode, lease.generation, keep);
+            out.recall(session.id, lease.object, lease.generation, keep);
         }
     }
 
     private void drop(HeldLease lease) {
-        lease.session.leases.remove(lease.inode);
-        lease.session.recalled.remove(lease.inode);
-        inode(lease.inode).holders.remove(lease);
+        lease.session.leases.remove(lease.object);
+        lease.session.recalled.remove(lease.object);
+        inode(lease.object).holders.remove(lease);
         lease.recallKeep = null;
         leaseCount--;
     }
@@ -491,11 +502,11 @@ final class LeaseQueues {
         }
     }
 
-    private LeasedInode inode(InodeId id) {
+    private LeasedInode inode(Leasable id) {
         return inodes.computeIfAbsent(id, LeasedInode::new);
     }
 
-    private void maybeForget(InodeId id) {
+    private void maybeForget(Leasable id) {
         LeasedInode inode = inodes.get(id);
         if (inode != null && inode.isIdle()) {
             inodes.remove(id);

@@ -4,7 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /** Leases and deadlines of one session. Owned by the lease table. */
@@ -12,10 +12,10 @@ final class LeaseSession {
     final SessionId id;
 
     /** The lease that the session used longest ago is first: each look at a lease moves it back. */
-    final Map<InodeId, HeldLease> leases = new LinkedHashMap<>(16, 0.75f, true);
+    final Map<Leasable, HeldLease> leases = new LinkedHashMap<>(16, 0.75f, true);
 
     /** Recalled leases, the oldest recall first. */
-    final Map<InodeId, HeldLease> recalled = new LinkedHashMap<>();
+    final Map<Leasable, HeldLease> recalled = new LinkedHashMap<>();
 
     long heardNs;
     long progress;

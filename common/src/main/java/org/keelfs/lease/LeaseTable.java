@@ -8,6 +8,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
@@ -133,13 +134,40 @@ public final class LeaseTable {
     }
 
     /**
-     * The session does not hand over its file locks. It ends like a session that does not return a
-     * recalled lease.
+     * Grants the lease on the file locks of an inode. The lock table decides when.
+     *
+     * @return false when the session is over, or another session has this lease
      */
-    public void onStuck(SessionId session) {
+    public boolean grantLocks(SessionId session, InodeId id) {
         LeaseSession s = sessions.get(session);
-        if (s != null) {
-            s.condemned = true;
+        return s != null
+                && !s.isOver()
+                && queues.grantAtOnce(s, new Leasable.Locks(id), LeaseMode.WRITE) != null;
+    }
+
+    /** The session that has the lease on the file locks of an inode, or null. */
+    public @Nullable SessionId holderOfLocks(InodeId id) {
+        HeldLease lease = queues.onLocksOf(id);
+        return lease == null ? null : lease.session.id;
+    }
+
+    /**
+     * Recalls the lease on the file locks of an inode, with the repeats and deadlines of any
+     * recall.
+     */
+    public void recallLocks(InodeId id, long nowNs, RecallEffects out) {
+        HeldLease lease = queues.onLocksOf(id);
+        if (lease != null) {
+            queues.recall(lease, LeaseMode.NONE, nowNs, out);
+        }
+    }
+
+    /** The holder has handed over the file locks of an inode, which ends their lease. */
+    public void onLocksReturned(InodeId id, long nowNs) {
+        HeldLease lease = queues.onLocksOf(id);
+        if (lease != null) {
+            lease.session.progressNs = nowNs;
+            queues.dropLocks(lease);
         }
     }
 
@@ -216,7 +244,7 @@ public final class LeaseTable {
             return null;
         }
         s.heardNs = nowNs;
-        return stateOf(queues.reclaim(s, id, mode));
+        return stateOf(queues.grantAtOnce(s, id, mode));
     }
 
     private static @Nullable LeaseState stateOf(@Nullable HeldLease lease) {

@@ -9,14 +9,17 @@ import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
-import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
-/** Holders, waiting requests and running commands of one inode. Owned by the lease table. */
+/**
+ * Holders, waiting requests and running commands of one inode, or the holder of its file locks.
+ * Owned by the lease table.
+ */
 final class LeasedInode {
     private static final NavigableMap<Long, LeaseRequest> NOBODY = Collections.emptyNavigableMap();
 
-    final InodeId id;
+    final Leasable id;
     final List<HeldLease> holders = new ArrayList<>(1);
 
     /** Sessions whose commands on this inode are being applied, once for each command. */
@@ -25,7 +28,7 @@ final class LeasedInode {
     /** Waiting requests by {@link LeaseRequest#order}. To be read only. */
     NavigableMap<Long, LeaseRequest> queue = NOBODY;
 
-    LeasedInode(InodeId id) {
+    LeasedInode(Leasable id) {
         this.id = id;
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.lock;
 
+import org.keelfs.lease.RecallEffects;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
@@ -7,9 +8,7 @@ import org.keelfs.model.SessionId;
  * Outputs of the lock table. The driver carries them out after the input. Messages may get lost:
  * waiting sessions ask again from time to time.
  */
-public interface LockEffects {
-    /** Ask the session to hand over the locks that it grants itself. */
-    void recall(SessionId holder, InodeId inode);
+public interface LockEffects extends RecallEffects {
 
     /** Another session has returned its delegation, so this session may ask again. */
     void askAgain(SessionId session, InodeId inode);
@@ -21,10 +20,4 @@ public interface LockEffects {
      *     the reason.
      */
     void waitEnded(SessionId session, InodeId inode, long waiter, boolean granted);
-
-    /** Other sessions wait for locks of this holder. A silent holder must lose them soon. */
-    void wanted(SessionId holder);
-
-    /** The session lives, but does not hand over its delegation. */
-    void stuck(SessionId holder);
 }

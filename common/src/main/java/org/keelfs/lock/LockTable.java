@@ -8,13 +8,14 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.lease.LeaseTable;
 import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
- * The server's half of file locks: the locks, the delegations, and the last answer to each session.
- * Sessions reclaim this state after a restart. Confined to its driver.
+ * The server's half of file locks: the locks, and the last answer to each session. Sessions reclaim
+ * this state after a restart. Confined to its driver, as the lease table beside it.
  */
 public final class LockTable {
     /*
@@ -25,12 +26,13 @@ public final class LockTable {
      * request may lie below the floor. It gets STALE, and the session sends it again under a new
      * number. That is safe, because nothing that still matters was forgotten.
      *
-     * The server delegates the locks of an inode to a session that is alone on it. When another
-     * session asks, the server recalls the delegation, and the other session asks again later. So
-     * no request waits here for its answer.
+     * The server delegates the locks of an inode to a session that is alone on it. The delegation
+     * is a lease of the lease table, which repeats its recall and evicts a holder that ignores it.
+     * A session that causes a recall asks again later, so no request waits here for its answer.
      */
 
     private final LockTableConfig config;
+    private final LeaseTable leases;
     private final LockWaits waits = new LockWaits();
     private final Map<InodeId, Inode> inodes = new LinkedHashMap<>();
     private final Map<SessionId, Session> sessions = new LinkedHashMap<>();
@@ -52,7 +54,7 @@ public final class LockTable {
     /** Locks of one inode. Kept for a while after the last use. */
     private static final class Inode {
         final Map<SessionId, Answered> answered = new LinkedHashMap<>();
-        @Nullable SessionId delegatedTo;
+
         @Nullable SessionId lastUser;
 
         /** Sessions that asked while another one had the delegation. */
@@ -60,31 +62,25 @@ public final class LockTable {
 
         /** Until then the locks are not delegated. */
         long quietAtNs;
-
-        /** First and last request of the askers. */
-        long recalledNs;
-
-        long askedNs;
     }
 
-    public LockTable(LockTableConfig config) {
+    public LockTable(LockTableConfig config, LeaseTable leases) {
+        this.leases = leases;
         this.config = config;
     }
 
     /**
      * @param sequence higher than in all other requests of the session, except when this one is
      *     repeated
-     * @param grace whether sessions may still reclaim locks of before the restart
      */
     public LockAnswer onRequest(
-            SessionId session,
-            long sequence,
-            InodeId id,
-            LockOp op,
-            boolean grace,
-            long nowNs,
-            LockEffects out) {
-        if (grace && !(op instanceof LockOp.Reclaim)) {
+            SessionId session, long sequence, InodeId id, LockOp op, long nowNs, LockEffects out) {
+
+        if (op instanceof LockOp.Reclaim) {
+            if (!leases.isReclaiming(session)) {
+                return LockAnswer.of(Status.LOST);
+            }
+        } else if (leases.isGrace()) {
             return LockAnswer.of(Status.GRACE);
         }
         Inode inode = inodes.get(id);
@@ -92,7 +88,7 @@ public final class LockTable {
         if (last != null && last.sequence == sequence) {
             return last.answer;
         }
-        Session s = sessions.computeIfAbsent(session, _ -> new Session());
+        Session s = session(session);
         if (sequence <= (last == null ? s.floor : last.sequence)) {
             return LockAnswer.of(Status.STALE);
         }
@@ -118,8 +114,11 @@ public final class LockTable {
 
     private LockAnswer answer(
             SessionId session, InodeId id, Inode inode, LockOp op, long nowNs, LockEffects out) {
-        if (inode.delegatedTo != null && !inode.delegatedTo.equals(session)) {
-            return askHolder(session, id, inode, nowNs, out);
+        SessionId holder = delegatedTo(id);
+        if (holder != null && !holder.equals(session)) {
+            inode.askers.add(session);
+            leases.recallLocks(id, nowNs, out);
+            return LockAnswer.of(Status.RECALLING);
         }
         return switch (op) {
             case LockOp.Lock lock -> lock(session, id, inode, lock, nowNs, out);
@@ -134,32 +133,21 @@ public final class LockTable {
             }
             case LockOp.Cancel cancel -> cancel(id, cancel);
             case LockOp.HandOver handOver -> {
-                if (inode.delegatedTo != null) {
+                if (holder != null) {
                     inode.quietAtNs = nowNs + config.quietNs();
-                    endDelegation(id, inode, out);
+                    leases.onLocksReturned(id, nowNs);
+                    session(holder).delegated.remove(id);
+                    wakeAskers(id, inode, out);
                     handOver.locks().forEach(held -> waits.locks(id).put(held));
                 }
                 yield LockAnswer.of(Status.DONE);
             }
-            case LockOp.Reclaim reclaim -> reclaim(session, id, inode, reclaim);
+            case LockOp.Reclaim reclaim -> reclaim(session, id, reclaim);
         };
     }
 
-    private LockAnswer askHolder(
-            SessionId session, InodeId id, Inode inode, long nowNs, LockEffects out) {
-        SessionId holder = java.util.Objects.requireNonNull(inode.delegatedTo);
-        // The askers may have given up before the recall reached the holder.
-        if (inode.askers.isEmpty() || nowNs - inode.askedNs >= config.stallNs()) {
-            inode.recalledNs = nowNs;
-        }
-        inode.askers.add(session);
-        inode.askedNs = nowNs;
-        out.recall(holder, id);
-        out.wanted(holder);
-        if (nowNs - inode.recalledNs >= config.stallNs()) {
-            out.stuck(holder);
-        }
-        return LockAnswer.of(Status.RECALLING);
+    private Session session(SessionId id) {
+        return sessions.computeIfAbsent(id, _ -> new Session());
     }
 
     private LockAnswer lock(
@@ -169,12 +157,12 @@ public final class LockTable {
             LockOp.Lock op,
             long nowNs,
             LockEffects out) {
-        Invariant.check(inode.delegatedTo == null, "%s asks for its own delegation", session);
+        Invariant.check(delegatedTo(id) == null, "%s asks for its own delegation", session);
         RangeLock wanted = op.range();
         InodeLocks locks = waits.locks(id);
         if (waits.waitOf(id, wanted.owner(), op.waiter()) != null) {
             // The holder may have renewed its session since the first request, and died then.
-            locks.forEachBlocker(wanted, owner -> out.wanted(owner.session()));
+            locks.forEachBlocker(wanted, owner -> leases.onWanted(owner.session(), nowNs));
             return LockAnswer.of(Status.WAITING);
         }
         int max = config.rangesPerInodeMax();
@@ -190,7 +178,7 @@ public final class LockTable {
             waits.grant(id, wanted, out);
             return new LockAnswer(Status.DONE, null, maybeDelegate(session, id, inode, nowNs, out));
         }
-        locks.forEachBlocker(wanted, owner -> out.wanted(owner.session()));
+        locks.forEachBlocker(wanted, owner -> leases.onWanted(owner.session(), nowNs));
         LockAnswer.Status status = Status.CONFLICT;
         if (op.waits()) {
             inode.quietAtNs = nowNs + config.quietNs();
@@ -210,34 +198,26 @@ public final class LockTable {
                 nowNs - inode.quietAtNs >= 0
                         && !locks.hasWaits()
                         && !locks.concernsOthersThan(session);
-        if (alone) {
-            LinkedHashSet<InodeId> delegated = delegate(session, id, inode);
-            if (delegated.size() > config.delegationsMax()) {
-                // The last place is for the case that the recall is lost.
-                InodeId oldest = delegated.removeFirst();
-                delegated.addLast(oldest);
-                out.recall(session, oldest);
-            }
+        if (!alone || !delegate(session, id)) {
+            return false;
         }
-        return alone;
+        LinkedHashSet<InodeId> delegated = session(session).delegated;
+        if (delegated.size() > config.delegationsMax()) {
+            leases.recallLocks(delegated.removeFirst(), nowNs, out);
+        }
+        return true;
     }
 
-    /** Returns all inodes that are delegated to the session. */
-    private LinkedHashSet<InodeId> delegate(SessionId session, InodeId id, Inode inode) {
-        waits.drop(id);
-        inode.delegatedTo = session;
-        Session s = sessions.computeIfAbsent(session, _ -> new Session());
-        s.delegated.add(id);
-        return s.delegated;
+    private boolean delegate(SessionId session, InodeId id) {
+        boolean granted = leases.grantLocks(session, id);
+        if (granted) {
+            waits.drop(id);
+            session(session).delegated.add(id);
+        }
+        return granted;
     }
 
-    private void endDelegation(InodeId id, Inode inode, LockEffects out) {
-        SessionId holder = inode.delegatedTo;
-        Session s = holder == null ? null : sessions.get(holder);
-        if (s != null) {
-            s.delegated.remove(id);
-        }
-        inode.delegatedTo = null;
+    private static void wakeAskers(InodeId id, Inode inode, LockEffects out) {
         inode.askers.forEach(asker -> out.askAgain(asker, id));
         inode.askers.clear();
     }
@@ -252,24 +232,22 @@ public final class LockTable {
         return LockAnswer.of(granted ? Status.DONE : Status.CANCELLED);
     }
 
-    private LockAnswer reclaim(SessionId session, InodeId id, Inode inode, LockOp.Reclaim reclaim) {
+    private LockAnswer reclaim(SessionId session, InodeId id, LockOp.Reclaim reclaim) {
         InodeLocks locks = waits.locks(id);
         boolean lost =
                 reclaim.delegated()
-                        ? locks.concernsOthersThan(session)
+                        ? locks.concernsOthersThan(session) || !delegate(session, id)
                         : reclaim.locks().stream().anyMatch(lock -> locks.conflict(lock) != null);
         if (lost) {
             return LockAnswer.of(Status.LOST);
         }
-        if (reclaim.delegated() && inode.delegatedTo == null) {
-            var _ = delegate(session, id, inode);
-        } else if (!reclaim.delegated()) {
+        if (!reclaim.delegated()) {
             reclaim.locks().forEach(locks::put);
         }
         return LockAnswer.of(Status.DONE);
     }
 
-    /** The session is over. Its locks go to the waiting requests. */
+    /** The lease table has ended the session. Its locks go to the waiting requests. */
     public void onSessionEnd(SessionId session, LockEffects out) {
         Session s = sessions.get(session);
         if (s == null) {
@@ -282,9 +260,8 @@ public final class LockTable {
             }
             inode.answered.remove(session);
             inode.askers.remove(session);
-            if (session.equals(inode.delegatedTo)) {
-                endDelegation(id, inode, out);
-            } else {
+            if (delegatedTo(id) == null) {
+                wakeAskers(id, inode, out);
                 waits.removeSession(id, session, out);
             }
         }
@@ -300,7 +277,7 @@ public final class LockTable {
         for (Map.Entry<InodeId, Inode> entry : List.copyOf(inodes.entrySet())) {
             Inode inode = entry.getValue();
             InodeLocks locks = waits.find(entry.getKey());
-            boolean idle = inode.delegatedTo == null && (locks == null || locks.isIdle());
+            boolean idle = delegatedTo(entry.getKey()) == null && (locks == null || locks.isIdle());
             if (idle && nowNs - inode.quietAtNs >= config.quietNs()) {
                 forget(entry.getKey(), inode);
             }
@@ -335,8 +312,9 @@ public final class LockTable {
         Session session = sessions.get(waiting);
         for (InodeId id : session == null ? new ArrayList<InodeId>() : session.inodes) {
             Inode inode = inodes.get(id);
-            if (inode != null && inode.delegatedTo != null && inode.askers.contains(waiting)) {
-                blockers.add(new Blocker(id, inode.delegatedTo, 0));
+            SessionId holder = delegatedTo(id);
+            if (inode != null && holder != null && inode.askers.contains(waiting)) {
+                blockers.add(new Blocker(id, holder, 0));
             }
         }
         return blockers;
@@ -354,8 +332,7 @@ public final class LockTable {
 
     /** The session that has the delegation of this inode, or null. */
     @Nullable SessionId delegatedTo(InodeId id) {
-        Inode inode = inodes.get(id);
-        return inode == null ? null : inode.delegatedTo;
+        return leases.holderOfLocks(id);
     }
 
     List<RangeLock> held(InodeId id) {
@@ -369,12 +346,10 @@ public final class LockTable {
         for (Map.Entry<InodeId, Inode> entry : inodes.entrySet()) {
             Inode inode = entry.getValue();
             InodeLocks locks = waits.find(entry.getKey());
+            boolean delegated = delegatedTo(entry.getKey()) != null;
             Invariant.check(
-                    inode.delegatedTo == null || locks == null || locks.isIdle(),
-                    "locks of a delegated inode");
-            Invariant.check(
-                    inode.askers.isEmpty() || inode.delegatedTo != null,
-                    "no delegation to wait for");
+                    !delegated || locks == null || locks.isIdle(), "locks of a delegated inode");
+            Invariant.check(inode.askers.isEmpty() || delegated, "no delegation to wait for");
             for (SessionId session : inode.answered.keySet()) {
                 Session s = sessions.get(session);
                 Invariant.check(

@@ -5,17 +5,15 @@ package org.keelfs.lock;
  *
  * @param quietNs the server delegates the locks of an inode only this long after the last wait, or
  *     the last use by another session
- * @param stallNs a session that has not handed over after this time is stuck
  * @param rangesPerInodeMax ranges of one session on one inode; a hand-over must fit into one
  *     message
  * @param delegationsMax inodes whose locks one session may grant itself; each one takes 1 KiB there
  */
-public record LockTableConfig(
-        long quietNs, long stallNs, int rangesPerInodeMax, int delegationsMax) {
+public record LockTableConfig(long quietNs, int rangesPerInodeMax, int delegationsMax) {
     /** Ranges of one session on one inode: 400 KiB in a message. */
     public static final int RANGES_MAX = 10_000;
 
     /** For a cluster of machines. */
     public static final LockTableConfig DEFAULT =
-            new LockTableConfig(2_000_000_000L, 30_000_000_000L, RANGES_MAX, 8_192);
+            new LockTableConfig(2_000_000_000L, RANGES_MAX, 8_192);
 }

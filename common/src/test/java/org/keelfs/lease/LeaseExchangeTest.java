@@ -14,6 +14,7 @@ import java.util.Random;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
@@ -68,7 +69,7 @@ final class LeaseExchangeTest {
         }
 
         @Override
-        public void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep) {
+        public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
             Client client = clients.get(holder);
             recalls.add(() -> client.down.add(() -> client.onRecall(generation, keep)));
         }

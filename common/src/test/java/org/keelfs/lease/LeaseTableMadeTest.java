@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /** Leases on inodes that a session made before the server knew of them. */
@@ -27,8 +28,8 @@ class LeaseTableMadeTest {
             new LeaseEffects() {
                 @Override
                 public void recall(
-                        SessionId holder, InodeId inode, long generation, LeaseMode keep) {
-                    recalled.add(inode);
+                        SessionId holder, Leasable object, long generation, LeaseMode keep) {
+                    recalled.add(object.inode());
                 }
 
                 @Override

@@ -17,6 +17,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 class LeaseTableTest {
@@ -42,8 +43,8 @@ class LeaseTableTest {
         final List<SessionId> evictions = new ArrayList<>();
 
         @Override
-        public void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep) {
-            log.add("recall " + holder + " " + inode + " keep " + keep);
+        public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
+            log.add("recall " + holder + " " + object + " keep " + keep);
         }
 
         @Override
@@ -351,7 +352,10 @@ class LeaseTableTest {
         void aSessionThatKeepsFileLocksBackUsesItsLeasesToTheirEnd() {
             open(A, B);
             ask(A, LeaseNeed.write(FILE));
-            table.onStuck(A);
+            assertTrue(table.grantLocks(A, FILE));
+            table.recallLocks(FILE, now, out);
+            now += CONFIG.stallNs();
+            assertTrue(table.onRenew(A, 0, false, now, out));
             table.onTick(now, out);
             assertTrue(out.evictions.isEmpty());
             assertFalse(table.onRenew(A, 0, false, now, out));
@@ -443,8 +447,8 @@ class LeaseTableTest {
         }
 
         @Override
-        public void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep) {
-            assertEquals(generation, table.held(holder, inode).generation());
+        public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
+            assertEquals(generation, table.held(holder, object.inode()).generation());
         }
 
         @Override

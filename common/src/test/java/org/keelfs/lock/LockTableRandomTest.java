@@ -14,8 +14,11 @@ import java.util.Random;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseTable;
 import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /**
@@ -50,8 +53,9 @@ final class LockTableRandomTest {
 
     private static final class Run implements LockEffects {
         private final Random random;
+        private final LeaseTable leases = new LeaseTable(LockTableTest.TIMES, 0, () -> 0);
         private final LockTable table =
-                new LockTable(new LockTableConfig(50 * MS, 1_000_000 * MS, 1000, 2));
+                new LockTable(new LockTableConfig(50 * MS, 1000, 2), leases);
 
         /** For each inode, owner and byte: 0 nothing, 1 read, 2 write. */
         private final int[][][] model = new int[INODES][OWNERS][BYTES];
@@ -70,6 +74,9 @@ final class LockTableRandomTest {
 
         Run(long seed) {
             random = new Random(seed);
+            for (int i = 0; i < SESSIONS; i++) {
+                leases.onOpen(session(i), now);
+            }
         }
 
         void step() {
@@ -187,12 +194,10 @@ final class LockTableRandomTest {
         /** The last answer may be lost, and then the request comes again, and again. */
         private LockAnswer ask(int who, int inode, LockOp op) {
             long number = ++sequence;
-            LockAnswer answer =
-                    table.onRequest(session(who), number, id(inode), op, false, now, this);
+            LockAnswer answer = table.onRequest(session(who), number, id(inode), op, now, this);
             for (int i = random.nextInt(3); i > 0; i--) {
                 assertEquals(
-                        answer,
-                        table.onRequest(session(who), number, id(inode), op, false, now, this));
+                        answer, table.onRequest(session(who), number, id(inode), op, now, this));
             }
             return answer;
         }
@@ -210,7 +215,6 @@ final class LockTableRandomTest {
                                 ++sequence,
                                 id(inode),
                                 new LockOp.HandOver(locks.held()),
-                                false,
                                 now,
                                 this);
                 assertEquals(Status.DONE, answer.status());
@@ -239,6 +243,8 @@ final class LockTableRandomTest {
                 }
             }
             generation[number]++;
+            leases.onClose(session, now, new LockTableTest.Recorder());
+            leases.onOpen(session(number), now);
             table.onSessionEnd(session, this);
         }
 
@@ -328,8 +334,8 @@ final class LockTableRandomTest {
         // ---- effects ----
 
         @Override
-        public void recall(SessionId holder, InodeId inode) {
-            recalled.add(key(holder, (int) (inode.value() - 100)));
+        public void recall(SessionId holder, Leasable locks, long generation, LeaseMode keep) {
+            recalled.add(key(holder, (int) (locks.inode().value() - 100)));
         }
 
         @Override
@@ -351,14 +357,6 @@ final class LockTableRandomTest {
                 assertTrue(isFree(wait.inode, who, wait.wanted), "woken beside a conflict");
                 fill(wait.inode, who, wait.wanted);
             }
-        }
-
-        @Override
-        public void wanted(SessionId holder) {}
-
-        @Override
-        public void stuck(SessionId holder) {
-            throw new AssertionError("nobody is slow here");
         }
     }
 }

@@ -1,6 +1,7 @@
 package org.keelfs.lock;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -8,10 +9,18 @@ import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.keelfs.lease.LeaseEffects;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseNeed;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockAnswer.Status;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 final class LockTableTest {
@@ -22,18 +31,29 @@ final class LockTableTest {
     private static final InodeId FILE = new InodeId(10);
     private static final InodeId OTHER = new InodeId(11);
 
-    private final LockTable table = new LockTable(LockTableConfig.DEFAULT);
+    static final LeaseTableConfig TIMES =
+            new LeaseTableConfig(
+                    30 * SECOND,
+                    5 * SECOND,
+                    30 * SECOND,
+                    600 * SECOND,
+                    5 * SECOND,
+                    100_000,
+                    1_000_000);
+
+    private final LeaseTable leases = new LeaseTable(TIMES, 0, () -> 0);
+    private final LockTable table = new LockTable(LockTableConfig.DEFAULT, leases);
     private final Recorder out = new Recorder();
     private long now = SECOND;
     private long sequence;
 
     /** Keeps effects as text. */
-    private static final class Recorder implements LockEffects {
+    static final class Recorder implements LockEffects, LeaseEffects {
         final List<String> log = new ArrayList<>();
 
         @Override
-        public void recall(SessionId holder, InodeId inode) {
-            log.add("recall " + holder + " " + inode);
+        public void recall(SessionId holder, Leasable locks, long generation, LeaseMode keep) {
+            log.add("recall " + holder + " " + locks.inode());
         }
 
         @Override
@@ -47,13 +67,18 @@ final class LockTableTest {
         }
 
         @Override
-        public void wanted(SessionId holder) {
-            log.add("wanted " + holder);
+        public void granted(long token, List<LeaseState> leases) {
+            log.add("lease " + token);
         }
 
         @Override
-        public void stuck(SessionId holder) {
-            log.add("stuck " + holder);
+        public void refused(long token) {
+            log.add("no lease " + token);
+        }
+
+        @Override
+        public void evict(SessionId session, String why) {
+            log.add("evict " + session);
         }
 
         List<String> take() {
@@ -63,13 +88,24 @@ final class LockTableTest {
         }
     }
 
+    @BeforeEach
+    void open() {
+        List.of(A, B, C).forEach(session -> leases.onOpen(session, now));
+    }
+
+    private List<String> after(long ns) {
+        now += ns;
+        leases.onTick(now, out);
+        return out.take();
+    }
+
     @AfterEach
     void lawsHold() {
         table.invariants();
     }
 
     private LockAnswer ask(SessionId session, InodeId inode, LockOp op) {
-        return table.onRequest(session, ++sequence, inode, op, false, now, out);
+        return table.onRequest(session, ++sequence, inode, op, now, out);
     }
 
     private static RangeLock posix(SessionId session, long start, long end) {
@@ -118,9 +154,11 @@ final class LockTableTest {
             share(FILE);
             lock(posix(A, 0, 9), FILE, true);
             for (int i = 0; i < 2; i++) {
+                assertTrue(leases.onRenew(A, 0, false, now, out));
                 assertEquals(Status.WAITING, lock(posix(B, 5, 5), FILE, true).status());
-                assertEquals(List.of("wanted s1"), out.take());
+                assertEquals(now + TIMES.silenceNs(), leases.nextDeadlineNs());
             }
+            assertEquals(List.of("evict s1"), after(TIMES.silenceNs()));
         }
 
         @Test
@@ -226,11 +264,31 @@ final class LockTableTest {
         void anotherSessionsRequestCallsForAHandOver() {
             lock(posix(A, 0, 9), FILE, true);
             assertEquals(Status.RECALLING, lock(posix(B, 5, 5), FILE, true).status());
-            assertEquals(List.of("recall s1 i10", "wanted s1"), out.take());
+            assertEquals(List.of("recall s1 i10"), out.take());
             ask(A, FILE, new LockOp.HandOver(List.of(posix(A, 0, 9))));
             assertEquals(List.of("again s2 i10"), out.take());
             assertEquals(Status.WAITING, lock(posix(B, 5, 5), FILE, true).status());
             assertNull(table.delegatedTo(FILE));
+        }
+
+        @Test
+        void neverMovesWithTheLeaseOfTheFile() {
+            lock(posix(A, 0, 9), FILE, true);
+            leases.onRequest(1, B, List.of(LeaseNeed.write(FILE)), false, now, out);
+            assertEquals(List.of("lease 1"), out.take());
+            assertEquals(A, table.delegatedTo(FILE));
+            lock(posix(C, 0, 9), FILE, true);
+            assertEquals(List.of("recall s1 i10"), out.take());
+        }
+
+        @Test
+        void itsEndPutsNoCachedBytesInDoubt() {
+            long certain = leases.certainSince();
+            lock(posix(A, 0, 9), FILE, true);
+            leases.onClose(A, now, out);
+            table.onSessionEnd(A, out);
+            assertEquals(certain, leases.certainSince());
+            assertEquals(0, leases.leaseCount());
         }
 
         @Test
@@ -261,13 +319,16 @@ final class LockTableTest {
         @Test
         void aHolderThatDoesNotHandOverIsStuck() {
             lock(posix(A, 0, 9), FILE, true);
-            long stuckNs = now + LockTableConfig.DEFAULT.stallNs();
-            for (; now < stuckNs; now += SECOND) {
-                lock(posix(B, 0, 9), FILE, true);
-                assertEquals(List.of("recall s1 i10", "wanted s1"), out.take());
-            }
             lock(posix(B, 0, 9), FILE, true);
-            assertEquals(List.of("recall s1 i10", "wanted s1", "stuck s1"), out.take());
+            long stuckNs = now + TIMES.stallNs();
+            while (now < stuckNs) {
+                assertTrue(leases.onRenew(A, 0, false, now, out));
+                assertFalse(after(SECOND).contains("evict s1"));
+            }
+            assertFalse(leases.isOpen(A));
+            assertEquals(List.of("evict s1"), after(TIMES.silenceNs()));
+            assertEquals(Status.RECALLING, lock(posix(B, 0, 9), FILE, true).status());
+            leases.onEvicted(A, now, out);
             table.onSessionEnd(A, out);
             assertEquals(List.of("again s2 i10"), out.take());
             assertEquals(Status.DONE, lock(posix(B, 0, 9), FILE, true).status());
@@ -281,9 +342,13 @@ final class LockTableTest {
             lock(posix(A, 0, 9), FILE, true);
             lock(posix(B, 0, 9), FILE, false);
             out.take();
-            now += 2 * LockTableConfig.DEFAULT.stallNs();
-            lock(posix(B, 0, 9), FILE, false);
-            assertEquals(List.of("recall s1 i10", "wanted s1"), out.take());
+            assertEquals(List.of("recall s1 i10"), after(TIMES.recallRepeatNs()));
+            leases.onReconnect(A, now, out);
+            assertEquals(List.of("recall s1 i10"), out.take());
+            assertTrue(leases.onRenew(A, 0, false, now, out));
+            ask(A, FILE, new LockOp.HandOver(List.of()));
+            assertEquals(List.of("again s2 i10"), after(2 * TIMES.stallNs()));
+            assertTrue(leases.isOpen(A));
         }
 
         @Test
@@ -293,7 +358,7 @@ final class LockTableTest {
             unlock(posix(A, 0, 9), FILE);
             lock(posix(B, 0, 9), FILE, true);
             var op = new LockOp.Unlock(posix(A, 0, 9).owner(), 0, 9);
-            LockAnswer again = table.onRequest(A, sequence - 1, FILE, op, false, now, out);
+            LockAnswer again = table.onRequest(A, sequence - 1, FILE, op, now, out);
             assertEquals(Status.DONE, again.status());
         }
 
@@ -303,8 +368,7 @@ final class LockTableTest {
             long late = ++sequence;
             unlock(posix(A, 0, 9), FILE);
             var op = new LockOp.Lock(posix(A, 0, 9), true, 1);
-            assertEquals(
-                    Status.STALE, table.onRequest(A, late, FILE, op, false, now, out).status());
+            assertEquals(Status.STALE, table.onRequest(A, late, FILE, op, now, out).status());
             assertEquals(List.of(), table.held(FILE));
         }
 
@@ -317,16 +381,32 @@ final class LockTableTest {
             table.onTick(now);
             assertEquals(0, table.inodeCount());
             var op = new LockOp.Lock(posix(A, 0, 9), true, 1);
-            assertEquals(
-                    Status.STALE, table.onRequest(A, late, FILE, op, false, now, out).status());
+            assertEquals(Status.STALE, table.onRequest(A, late, FILE, op, now, out).status());
             assertEquals(Status.DONE, lock(posix(A, 0, 9), FILE, true).status());
         }
     }
 
     @Nested
     final class Restart {
+        @BeforeEach
+        void restart() {
+            List.of(A, B, C).forEach(session -> leases.onClose(session, now, out));
+            leases.onRestart(List.of(A, B), now);
+        }
+
+        private void endGrace() {
+            List.of(A, B)
+                    .forEach(session -> assertTrue(leases.onRenew(session, 0, true, now, out)));
+        }
+
         private LockAnswer inGrace(SessionId session, LockOp op) {
-            return table.onRequest(session, ++sequence, FILE, op, true, now, out);
+            return ask(session, FILE, op);
+        }
+
+        @Test
+        void aLateReclaimIsLost() {
+            endGrace();
+            assertEquals(Status.LOST, ask(A, FILE, new LockOp.Reclaim(List.of(), true)).status());
         }
 
         @Test
@@ -335,6 +415,7 @@ final class LockTableTest {
             assertEquals(Status.GRACE, inGrace(B, op).status());
             var reclaim = new LockOp.Reclaim(List.of(posix(A, 0, 9)), false);
             assertEquals(Status.DONE, inGrace(A, reclaim).status());
+            endGrace();
             assertEquals(Status.CONFLICT, lock(posix(B, 0, 9), FILE, false).status());
         }
 
@@ -342,6 +423,7 @@ final class LockTableTest {
         void aDelegationIsReclaimed() {
             var reclaim = new LockOp.Reclaim(List.of(), true);
             assertEquals(Status.DONE, inGrace(A, reclaim).status());
+            endGrace();
             assertEquals(A, table.delegatedTo(FILE));
             assertEquals(Status.RECALLING, lock(posix(B, 0, 9), FILE, true).status());
         }

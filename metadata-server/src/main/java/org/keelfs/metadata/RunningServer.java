@@ -191,8 +191,8 @@ public final class RunningServer implements AutoCloseable {
         var signer = new CapabilitySigner(base.keys());
         var issuer = new CapabilityIssuer(signer, clock, config.capabilityMs());
         var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
-        var lockTable = new LockTable(LockTableConfig.DEFAULT);
-        var locks = new LockDriver(lockTable, table, sessions, clock, incarnation);
+        var lockTable = new LockTable(LockTableConfig.DEFAULT, table);
+        var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
         var ends = new SessionEnds(log, executor, sessions, locks, removals);
         var neighbours = new Neighbours(log);

@@ -16,6 +16,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.EndSessionCommand;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcMethod;
@@ -104,14 +105,20 @@ final class SessionEnds implements LeaseDriver.Port {
             RecallRequest.Builder request = RecallRequest.newBuilder().setSession(holder.value());
             int end = Math.min(recalls.size(), from + MessageLimits.RECALLS_MAX);
             for (LeaseDriver.Recalled recalled : recalls.subList(from, end)) {
+                if (recalled.object() instanceof Leasable.Locks) {
+                    locks.recall(holder, recalled.object(), recalled.generation(), recalled.keep());
+                    continue;
+                }
                 request.addRecalls(
                         Recall.newBuilder()
-                                .setInode(recalled.inode().value())
+                                .setInode(recalled.object().inode().value())
                                 .setGeneration(recalled.generation())
                                 .setKeep(Wire.encode(recalled.keep())));
             }
             // The return of the lease is the answer. Without it the lease table repeats the recall.
-            peer.tell(RpcMethod.RECALL, request.build());
+            if (request.getRecallsCount() > 0) {
+                peer.tell(RpcMethod.RECALL, request.build());
+            }
         }
     }
 

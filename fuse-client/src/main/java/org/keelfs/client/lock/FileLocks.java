@@ -32,7 +32,7 @@ public final class FileLocks {
     /** A waiting call asks again after this time, in case a notice was lost. */
     private static final long WAIT_POLL_MS = 10_000;
 
-    /** A call that waits for a hand-over asks again after this time, which repeats the recall. */
+    /** A call that waits for a hand-over asks again after this time, and checks its deadline. */
     private static final long RECALL_POLL_MS = 1_000;
 
     private final LockCalls calls;

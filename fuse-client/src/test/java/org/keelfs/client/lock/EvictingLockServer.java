@@ -8,12 +8,18 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.meta.Replies;
+import org.keelfs.lease.LeaseEffects;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockAnswer;
 import org.keelfs.lock.LockEffects;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
@@ -29,11 +35,25 @@ import org.keelfs.wire.proto.MetadataProto.RenewReply;
  * The locks of a metadata server for one mount, whose session it evicts when told, and for another
  * session, that of the test. Notices lie here until they are taken. Guarded by itself.
  */
-final class EvictingLockServer implements RpcCaller, LockEffects {
+final class EvictingLockServer implements RpcCaller, LockEffects, LeaseEffects {
     private static final SessionId OTHER = new SessionId(1_000);
     private static final long INCARNATION = 1;
 
-    private final LockTable table = new LockTable(LockTableConfig.DEFAULT);
+    private static final long SECOND = 1_000_000_000L;
+
+    private final LeaseTable leases =
+            new LeaseTable(
+                    new LeaseTableConfig(
+                            30 * SECOND,
+                            5 * SECOND,
+                            30 * SECOND,
+                            600 * SECOND,
+                            5 * SECOND,
+                            100_000,
+                            1_000_000),
+                    0,
+                    () -> 0);
+    private final LockTable table = new LockTable(LockTableConfig.DEFAULT, leases);
     private final List<LockNoticeRequest> notices = new ArrayList<>();
     private final int termMs;
     private long session;
@@ -45,10 +65,12 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
 
     EvictingLockServer(int termMs) {
         this.termMs = termMs;
+        leases.onOpen(OTHER, System.nanoTime());
     }
 
     synchronized void evict() {
         evicted = true;
+        leases.onEvicted(new SessionId(session), System.nanoTime(), this);
         table.onSessionEnd(new SessionId(session), this);
     }
 
@@ -85,8 +107,7 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
     /** What the other session is answered. */
     @CanIgnoreReturnValue
     synchronized LockAnswer.Status other(InodeId inode, LockOp op) {
-        return table.onRequest(OTHER, ++otherSequence, inode, op, false, System.nanoTime(), this)
-                .status();
+        return table.onRequest(OTHER, ++otherSequence, inode, op, System.nanoTime(), this).status();
     }
 
     static SessionId otherSession() {
@@ -110,6 +131,7 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
 
     private synchronized OpenSessionReply open() {
         session++;
+        leases.onOpen(new SessionId(session), System.nanoTime());
         evicted = false;
         return Replies.opened(session)
                 .setLeaseTermMs(termMs)
@@ -129,7 +151,6 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
                         request.getSequence(),
                         new InodeId(request.getInode()),
                         LockCodec.decode(request),
-                        false,
                         System.nanoTime(),
                         this);
         if (losesAnswer) {
@@ -140,7 +161,7 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
     }
 
     @Override
-    public void recall(SessionId holder, InodeId inode) {}
+    public void recall(SessionId holder, Leasable locks, long generation, LeaseMode keep) {}
 
     @Override
     public void askAgain(SessionId session, InodeId inode) {}
@@ -157,8 +178,11 @@ final class EvictingLockServer implements RpcCaller, LockEffects {
     }
 
     @Override
-    public void wanted(SessionId holder) {}
+    public void granted(long token, List<LeaseState> states) {}
 
     @Override
-    public void stuck(SessionId holder) {}
+    public void refused(long token) {}
+
+    @Override
+    public void evict(SessionId id, String why) {}
 }

@@ -15,6 +15,7 @@ import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 
 /** Drives the lease table of the simulated metadata server. All leases are on one file. */
@@ -127,7 +128,7 @@ final class SimLeases implements LeaseEffects {
     }
 
     @Override
-    public void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep) {
+    public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
         var client = cluster.clientOf(holder);
         if (client != null) {
             cluster.network.sendInOrder(

@@ -18,6 +18,7 @@ import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -72,7 +73,7 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     /** One recall. */
-    public record Recalled(InodeId inode, long generation, LeaseMode keep) {}
+    public record Recalled(Leasable object, long generation, LeaseMode keep) {}
 
     /**
      * After a longer pause between two ticks, no session counts as silent for this time. Mounts
@@ -302,7 +303,7 @@ public final class LeaseDriver implements LeaseEffects {
     // ---- effects ----
 
     @Override
-    public void recall(SessionId holder, InodeId inode, long generation, LeaseMode keep) {
+    public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
         recallCount++;
         if (recalls.isEmpty()) {
             // Recalls leave after the answers of the current task: one of the answers may grant
@@ -310,7 +311,7 @@ public final class LeaseDriver implements LeaseEffects {
             executor.execute(this::sendRecalls);
         }
         recalls.computeIfAbsent(holder, _ -> new ArrayList<>())
-                .add(new Recalled(inode, generation, keep));
+                .add(new Recalled(object, generation, keep));
     }
 
     @Override

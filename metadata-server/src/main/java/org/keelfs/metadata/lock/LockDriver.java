@@ -2,7 +2,7 @@ package org.keelfs.metadata.lock;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
-import org.keelfs.lease.LeaseTable;
+import org.keelfs.lease.LeaseMode;
 import org.keelfs.lock.LockAnswer;
 import org.keelfs.lock.LockEffects;
 import org.keelfs.lock.LockOp;
@@ -10,6 +10,7 @@ import org.keelfs.lock.LockTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
@@ -34,15 +35,14 @@ public final class LockDriver implements LockEffects {
     private static final long NOTICE_TIMEOUT_MS = 5_000;
 
     private final LockTable table;
-    private final LeaseTable leases;
+
     private final Sessions sessions;
     private final Clock clock;
     private final long incarnation;
 
-    public LockDriver(
-            LockTable table, LeaseTable leases, Sessions sessions, Clock clock, long incarnation) {
+    public LockDriver(LockTable table, Sessions sessions, Clock clock, long incarnation) {
         this.table = table;
-        this.leases = leases;
+
         this.sessions = sessions;
         this.clock = clock;
         this.incarnation = incarnation;
@@ -54,19 +54,13 @@ public final class LockDriver implements LockEffects {
             rpc.fail(RpcStatus.BUSY, "the metadata server has restarted once more");
             return;
         }
-        if (op instanceof LockOp.Reclaim && !leases.isReclaiming(session.id())) {
-            rpc.reply(
-                    LockCodec.encode(
-                            new LockAnswer(LockAnswer.Status.LOST, null, false), incarnation));
-            return;
-        }
+
         LockAnswer answer =
                 table.onRequest(
                         session.id(),
                         request.getSequence(),
                         new InodeId(request.getInode()),
                         op,
-                        leases.isGrace(),
                         clock.nanoTime(),
                         this);
         if (answer.status() == LockAnswer.Status.GRACE) {
@@ -96,8 +90,10 @@ public final class LockDriver implements LockEffects {
     // ---- effects ----
 
     @Override
-    public void recall(SessionId holder, InodeId inode) {
-        send(holder, LockNoticeRequest.newBuilder().setInode(inode.value()).setHandOver(true));
+    public void recall(SessionId holder, Leasable locks, long generation, LeaseMode keep) {
+        send(
+                holder,
+                LockNoticeRequest.newBuilder().setInode(locks.inode().value()).setHandOver(true));
     }
 
     @Override
@@ -115,21 +111,11 @@ public final class LockDriver implements LockEffects {
                         .setGranted(granted));
     }
 
-    @Override
-    public void wanted(SessionId holder) {
-        leases.onWanted(holder, clock.nanoTime());
-    }
-
-    @Override
-    public void stuck(SessionId holder) {
-        leases.onStuck(holder);
-    }
-
     private void send(SessionId to, LockNoticeRequest.Builder notice) {
         Session session = sessions.find(to);
         RpcPeer peer = session == null ? null : session.peer();
         if (peer == null) {
-            return; // The session asks again by itself.
+            return; // Recalls are repeated, and a waiting session asks again by itself.
         }
         var _ =
                 peer.call(
