@@ -42,4 +42,13 @@ public record GarbageRow(
     public GarbageRow withReplicas(ReplicaSet left) {
         return new GarbageRow(chunk, fence, fencedEpoch, epoch, left);
     }
+
+    /**
+     * The floor of a node after the deletion. Every deletion raises the floor. Otherwise the first
+     * writer of the chunk, evicted later, could bring the chunk back. The price: a new chunk needs
+     * a seal if its first write comes after the deletion of a younger chunk.
+     */
+    public long floor() {
+        return Math.max(fencedEpoch, epoch);
+    }
 }

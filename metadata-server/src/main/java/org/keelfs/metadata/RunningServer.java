@@ -26,6 +26,7 @@ import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.config.DaemonProcess;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.layout.Epochs;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
@@ -39,8 +40,8 @@ import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.heal.ReplicaCensus;
 import org.keelfs.metadata.join.CertificateService;
 import org.keelfs.metadata.layout.CapabilityIssuer;
-import org.keelfs.metadata.layout.Epochs;
 import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.layout.ReserveEpochsCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lock.LockDriver;
@@ -178,7 +179,7 @@ public final class RunningServer implements AutoCloseable {
         Clock clock = Clock.SYSTEM;
         LocalLog log = base.log();
         Executor executor = base.executor();
-        var epochs = new Epochs(log);
+        var epochs = ReserveEpochsCommand.epochsOf(log);
         long incarnation = epochs.first();
         var nodes =
                 new NodeTable(

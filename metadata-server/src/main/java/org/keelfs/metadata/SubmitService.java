@@ -9,37 +9,32 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.layout.ChunkCommand;
-import org.keelfs.metadata.layout.Epochs;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.SubmitCommand;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
-import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.Counter;
-import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
-import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
@@ -61,13 +56,10 @@ import org.slf4j.LoggerFactory;
 final class SubmitService {
     private static final Logger LOG = LoggerFactory.getLogger(SubmitService.class);
 
-    /** Chunks of one file that are checked for a fence. The garbage collector fences the others. */
-    private static final int FENCED_CHUNKS_MAX = 4096;
-
     private final MetadataLog log;
     private final Executor executor;
     private final LeaseDriver leases;
-    private final Epochs epochs;
+    private final Fences fences;
     private final Fencer fencer;
     private final SessionEnds ends;
     private final long incarnation;
@@ -85,7 +77,7 @@ final class SubmitService {
         this.log = log;
         this.executor = executor;
         this.leases = leases;
-        this.epochs = epochs;
+        this.fences = new Fences(epochs);
         this.fencer = fencer;
         this.ends = ends;
         this.incarnation = incarnation;
@@ -219,7 +211,7 @@ final class SubmitService {
             clear(batch);
             return;
         }
-        List<ChunkRow> exposed =
+        List<ChunkChange> exposed =
                 ends.isAnyEvicted() ? log.read(tables -> exposedChunks(tables, batch)) : List.of();
         if (exposed.isEmpty()) {
             apply(batch, token);
@@ -230,12 +222,12 @@ final class SubmitService {
 
     /**
      * Step 2: find the chunks that a living file would lose although an evicted session could still
-     * write them (rule R11). A write after the command would be acknowledged and lost.
+     * write them (rule R11).
      *
      * <p>Not those of a file that loses its last name: no program can open that file again. The
      * garbage collector fences them before any node drops them.
      */
-    private static List<ChunkRow> exposedChunks(Tables tables, Batch batch) {
+    private List<ChunkChange> exposedChunks(Tables tables, Batch batch) {
         Set<InodeId> losing = new LinkedHashSet<>();
         for (int i = 0; i < batch.commands.size(); i++) {
             Command command = batch.request.getCommands(i);
@@ -244,44 +236,21 @@ final class SubmitService {
                 batch.commands.get(i).command().forEachTouched(tables, losing::add);
             }
         }
-        Set<NodeId> removed =
-                tables.nodes().stream()
-                        .filter(NodeRow::gone)
-                        .map(NodeRow::id)
-                        .collect(Collectors.toSet());
-        List<ChunkRow> exposed = new ArrayList<>();
+        List<ChunkChange> exposed = new ArrayList<>();
         for (InodeId id : losing) {
             InodeRow row = tables.inode(id);
             if (row != null
                     && row.volume() == batch.session.volume()
                     && row.attributes().isRegular()) {
-                for (ChunkPlace place : tables.chunksFrom(id, 0, FENCED_CHUNKS_MAX)) {
-                    ChunkRow chunk = tables.chunk(place.chunk());
-                    if (chunk != null
-                            && Evicted.couldReach(tables, chunk)
-                            && canBeFenced(chunk, removed)) {
-                        exposed.add(chunk);
-                    }
-                }
+                exposed.addAll(fences.beforeChange(tables, id));
             }
         }
         return exposed;
     }
 
-    /**
-     * Whether a fence can ever end. Without a majority the evicted session reaches nothing either.
-     */
-    private static boolean canBeFenced(ChunkRow chunk, Set<NodeId> removed) {
-        long left =
-                chunk.replicas().nodes().stream().filter(node -> !removed.contains(node)).count();
-        return left >= chunk.replicas().majority();
-    }
-
-    private void fence(Batch batch, long token, List<ChunkRow> exposed) {
-        List<ChunkChange> fences = new ArrayList<>();
-        exposed.forEach(row -> fences.add(new ChunkChange.Fence(row.id(), epochs.draw())));
+    private void fence(Batch batch, long token, List<ChunkChange> exposed) {
         var _ =
-                log.submitForced(new ChunkCommand(fences))
+                log.submitForced(new ChunkCommand(exposed))
                         .thenComposeAsync(fencer::fence, executor)
                         .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
                         .whenCompleteAsync(

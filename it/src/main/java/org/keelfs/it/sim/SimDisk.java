@@ -37,16 +37,6 @@ final class SimDisk {
         durable = log.size();
     }
 
-    /**
-     * The kernel dropped the pages of a failed sync: what was not synced is gone though later
-     * writes are not.
-     */
-    void loseUnsynced(long upTo) {
-        for (int i = durable; i < Math.min(upTo, log.size()); i++) {
-            log.set(i, null);
-        }
-    }
-
     /** Cuts the last record off, as if it were torn. */
     void cutLast() {
         if (!log.isEmpty()) {
@@ -57,12 +47,6 @@ final class SimDisk {
 
     /** What recovery reads. */
     List<ReplicaRecord> records() {
-        var found = new ArrayList<ReplicaRecord>();
-        for (ReplicaRecord record : log) {
-            if (record != null) {
-                found.add(record);
-            }
-        }
-        return found;
+        return List.copyOf(log);
     }
 }

@@ -14,6 +14,8 @@ import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.ChunkRequest;
 import org.keelfs.layout.ChunkWant;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
 import org.keelfs.layout.LayoutTable;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseReturn;
@@ -28,7 +30,6 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.Copies;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
@@ -74,7 +75,8 @@ final class SimMetadata implements SimLeases.Port {
     private final SimLeases leases;
     private LayoutTable<Asked> layouts;
     private final List<Asked> asked = new ArrayList<>();
-    private final TreeSet<ChunkId> fencing = new TreeSet<>();
+    private Epochs epochs = new Epochs(() -> Epochs.reserve(tables));
+    private Fences fences;
 
     /** Nodes that were told to give a chunk away, and keep a tombstone until it is deleted. */
     private final TreeMap<ChunkId, TreeSet<NodeId>> formerNodes = new TreeMap<>();
@@ -101,8 +103,9 @@ final class SimMetadata implements SimLeases.Port {
         var _ = RootDirectory.create(tables, VOLUME, 0, 0, 0755, 1);
         this.file = create("file");
         this.clone = create("clone");
-        this.leases = new SimLeases(cluster, file, this, () -> tables.counter(Counter.EPOCH));
+        this.leases = new SimLeases(cluster, file, this, () -> epochs.last());
         this.layouts = layoutTable();
+        this.fences = cluster.rules.fences(epochs);
         open(HEALER);
         if (options.shared) {
             // A device is there from the start. Who shares it seals it first (R8).
@@ -184,7 +187,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     long newEpoch() {
-        return tables.draw(Counter.EPOCH);
+        return epochs.draw();
     }
 
     /** Puts a change into the log. Nothing is returned when it came too late. */
@@ -297,6 +300,8 @@ final class SimMetadata implements SimLeases.Port {
      * their leases at once.
      */
     void restart() {
+        epochs = new Epochs(() -> Epochs.reserve(tables));
+        fences = cluster.rules.fences(epochs);
         layouts = layoutTable();
         changing = false;
         cluster.healing.restart();
@@ -341,13 +346,13 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     private void empty(InodeId inode, Consumer<Boolean> then) {
-        var row = chunkOf(inode);
-        if (row == null || !cluster.rules.couldReach(tables, row)) {
+        var exposed = fences.beforeChange(tables, inode);
+        if (exposed.isEmpty()) {
             cut(inode);
             then.accept(true);
             return;
         }
-        var fresh = record(new ChunkChange.Fence(row.id(), newEpoch())).orElseThrow();
+        var fresh = record(exposed.getFirst()).orElseThrow();
         fence(
                 fresh,
                 fenced -> {
@@ -382,20 +387,20 @@ final class SimMetadata implements SimLeases.Port {
     private void collect() {
         for (GarbageRow garbage : tables.garbageAfter(0, Integer.MAX_VALUE)) {
             var id = garbage.chunk();
-            if (!cluster.rules.awaitsFence(garbage)) {
+            if (fences.mayDrop(garbage)) {
                 tables.deleteGarbage(id);
                 var nodes = new TreeSet<>(garbage.replicas().nodes());
                 nodes.addAll(formerNodes.getOrDefault(id, new TreeSet<>()));
-                long epoch = Math.max(garbage.fencedEpoch(), garbage.epoch());
-                nodes.forEach(node -> order(node, id, epoch, false));
-            } else if (fencing.add(id)) {
-                fence(garbage.inEpoch(newEpoch()), fenced -> onGarbageFenced(id, fenced));
+                nodes.forEach(node -> order(node, id, garbage.floor(), false));
             }
+        }
+        for (ChunkRow row : fences.nextGarbage(tables)) {
+            fence(row, fenced -> onGarbageFenced(row.id(), fenced));
         }
     }
 
     private void onGarbageFenced(ChunkId id, boolean fenced) {
-        fencing.remove(id);
+        fences.onRoundEnded(id);
         if (fenced) {
             collect();
         } else {

@@ -80,7 +80,7 @@ final class SimNode {
             carryOut(request, membership.withoutOrigin(), reply);
             return;
         }
-        long in = cluster.rules.copiedIn(origin, request);
+        long in = origin.createdEpoch();
         var values = table.values(origin.chunk(), cluster.whole());
         var stage = new RegisterRequest.Stage(request.chunk(), in, values);
         var install = new RegisterRequest.Install(request.chunk(), in, List.of(), digest);
@@ -200,12 +200,9 @@ final class SimNode {
     private void onSync(long upTo) {
         if (!cluster.healed() && cluster.scheduler.perMille(cluster.options.failedSyncPercent)) {
             cluster.trace("%s sync fails", id);
-            if (cluster.rules.failedSyncEndsStore()) {
-                crash();
-                cluster.restartLater(this);
-                return;
-            }
-            disk.loseUnsynced(upTo);
+            crash();
+            cluster.restartLater(this);
+            return;
         }
         disk.synced(upTo);
         var ready = waiting.stream().filter(w -> w.position <= disk.durable()).toList();
@@ -237,7 +234,7 @@ final class SimNode {
         up = true;
         table = new MemoryReplicaTable();
         long position = 0;
-        for (ReplicaRecord record : cluster.rules.recovered(disk.records())) {
+        for (ReplicaRecord record : disk.records()) {
             table.apply(record, ++position);
         }
         table.mute(muteEpoch);

@@ -3,24 +3,22 @@ package org.keelfs.it.sim;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
-import org.keelfs.namespace.Evicted;
-import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.Membership;
 import org.keelfs.register.ReadPlan;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
-import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.Round;
@@ -74,20 +72,6 @@ public class SimRules {
 
     public <R> ReplicaEffects<R> atDisk(ReplicaEffects<R> effects, ReplicaTable table) {
         return effects;
-    }
-
-    /** The records that recovery replays. */
-    public List<ReplicaRecord> recovered(List<ReplicaRecord> durable) {
-        return durable;
-    }
-
-    public boolean failedSyncEndsStore() {
-        return true;
-    }
-
-    /** The epoch in which a replica that was given the contents of its origin is sealed. */
-    public long copiedIn(Membership.Origin origin, RegisterRequest request) {
-        return origin.createdEpoch();
     }
 
     /** Whether tables are inconsistent on purpose, so that their invariants mean nothing. */
@@ -144,13 +128,8 @@ public class SimRules {
         return change.apply(tables);
     }
 
-    /** Whether a chunk is fenced before it is dropped. */
-    public boolean couldReach(Tables tables, ChunkRow chunk) {
-        return Evicted.couldReach(tables, chunk);
-    }
-
-    public boolean awaitsFence(GarbageRow garbage) {
-        return garbage.awaitsFence();
+    public Fences fences(Epochs epochs) {
+        return new Fences(epochs);
     }
 
     /** Seals the chunk on a new replica set, which is committed afterwards. */

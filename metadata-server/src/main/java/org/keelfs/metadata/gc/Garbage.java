@@ -2,20 +2,19 @@ package org.keelfs.metadata.gc;
 
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.layout.ChunkCommand;
-import org.keelfs.metadata.layout.Epochs;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -35,9 +34,6 @@ import org.slf4j.LoggerFactory;
 public final class Garbage {
     private static final Logger LOG = LoggerFactory.getLogger(Garbage.class);
 
-    /** Fences in progress at a time. They are rare, and each is a call to every replica. */
-    private static final int FENCES_MAX = 64;
-
     private final ThrottledLog limited = new ThrottledLog(LOG::info);
     private final MetadataLog log;
     private final Executor executor;
@@ -46,11 +42,8 @@ public final class Garbage {
     private final Fencer fencer;
     private final BiPredicate<ChunkRow, NodeId> needed;
     private final Map<NodeId, Long> cursors = new HashMap<>();
-    private final Set<ChunkId> fencing = new HashSet<>();
+    private final Fences fences;
     private long orphans;
-
-    /** The last chunk that was looked at for a fence. */
-    private long lastFence;
 
     /**
      * @param needed whether a replica that is not in the chunk's set must stay at its node
@@ -67,6 +60,7 @@ public final class Garbage {
         this.nodes = nodes;
         this.epochs = epochs;
         this.fencer = fencer;
+        this.fences = new Fences(epochs);
         this.needed = needed;
     }
 
@@ -79,7 +73,7 @@ public final class Garbage {
 
     /** The next chunks that this node has to delete, behind those of the last answer. */
     public CompletableFuture<List<DropChunk>> dropsFor(NodeId node) {
-        fenceNext();
+        log.read(fences::nextGarbage).forEach(this::fence);
         long from = cursors.getOrDefault(node, 0L);
         List<GarbageRow> rows =
                 log.read(tables -> tables.garbageAfter(from, MessageLimits.DROPS_MAX));
@@ -88,7 +82,7 @@ public final class Garbage {
         List<DropChunk> drops = new ArrayList<>();
         for (GarbageRow row : rows) {
             dropRemoved(row);
-            if (!row.awaitsFence() && row.replicas().contains(node)) {
+            if (fences.mayDrop(row) && row.replicas().contains(node)) {
                 drops.add(drop(row));
             }
         }
@@ -105,15 +99,10 @@ public final class Garbage {
                 : log.forceRead().thenApply(_ -> drops);
     }
 
-    /* Every deletion raises the node's floor, not only that of a fenced chunk. Otherwise the first
-     * writer of a chunk, evicted later, could bring it back to life on a node that has deleted it.
-     * The price: a new chunk whose first write comes after the deletion of a younger one needs a
-     * seal.
-     */
     private static DropChunk drop(GarbageRow row) {
         return DropChunk.newBuilder()
                 .setChunk(row.chunk().value())
-                .setFencedEpoch(Math.max(row.fencedEpoch(), row.epoch()))
+                .setFencedEpoch(row.floor())
                 .build();
     }
 
@@ -126,37 +115,18 @@ public final class Garbage {
         }
     }
 
-    /** Goes on behind the last ones: chunks whose nodes are silent hold up no others. */
-    private void fenceNext() {
-        List<GarbageRow> rows =
-                log.read(tables -> tables.garbageAfter(lastFence, MessageLimits.DROPS_MAX));
-        for (GarbageRow row : rows) {
-            if (fencing.size() >= FENCES_MAX) {
-                return;
-            }
-            lastFence = row.chunk().value();
-            if (row.awaitsFence() && !fencing.contains(row.chunk())) {
-                fence(row);
-            }
-        }
-        lastFence = rows.size() < MessageLimits.DROPS_MAX ? 0 : lastFence;
-    }
-
-    private void fence(GarbageRow row) {
-        long epoch = epochs.draw();
-        fencing.add(row.chunk());
-        ChunkRow chunk = row.inEpoch(epoch);
+    private void fence(ChunkRow chunk) {
         var _ =
                 fencer.fence(List.of(Optional.of(chunk)))
                         .whenCompleteAsync(
                                 (fenced, failure) -> {
-                                    fencing.remove(row.chunk());
+                                    fences.onRoundEnded(chunk.id());
                                     if (failure == null) {
                                         submit(new ChunkCommand(fenced));
                                     } else {
                                         limited.say(
                                                 "fence",
-                                                row.chunk()
+                                                chunk.id()
                                                         + " is not dropped yet: "
                                                         + failure.getMessage());
                                     }

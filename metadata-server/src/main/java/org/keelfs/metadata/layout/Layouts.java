@@ -14,6 +14,7 @@ import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.ChunkRequest;
 import org.keelfs.layout.ChunkWant;
+import org.keelfs.layout.Epochs;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.LayoutTable;
 import org.keelfs.lease.LeaseTable;

@@ -1,15 +1,19 @@
 package org.keelfs.metadata.layout;
 
+import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.log.MetadataCommand;
-import org.keelfs.namespace.Counter;
+import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.namespace.Tables;
 
-/** Reserves a range of epochs; answers the first. Forced before any of them is used. */
-record ReserveEpochsCommand() implements MetadataCommand<Long> {
+/** Reserves a range of epochs, and answers the first one. */
+public record ReserveEpochsCommand() implements MetadataCommand<Long> {
+    /** Epochs whose ranges are forced into this log before their first use. */
+    public static Epochs epochsOf(MetadataLog log) {
+        return new Epochs(() -> log.submitForced(new ReserveEpochsCommand()).join());
+    }
+
     @Override
     public Long apply(Tables tables) {
-        long last = tables.counter(Counter.EPOCH);
-        tables.putCounter(Counter.EPOCH, last + Epochs.RANGE);
-        return last + 1;
+        return Epochs.reserve(tables);
     }
 }

@@ -21,12 +21,13 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.heal.NodeLinks;
 import org.keelfs.metadata.heal.NodeRows;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.ChunkCommand;
-import org.keelfs.metadata.layout.Epochs;
+import org.keelfs.metadata.layout.ReserveEpochsCommand;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.store.StoreBudget;
@@ -97,7 +98,7 @@ class GarbageTest {
     void open() {
         log = LocalLog.open(scratch, StoreBudget.SMALL, Thread.ofPlatform().factory(), fatal::add);
         Clock clock = Clock.SYSTEM;
-        epochs = new Epochs(log);
+        epochs = ReserveEpochsCommand.epochsOf(log);
         List<NodeRow> rows =
                 IntStream.rangeClosed(1, 6).mapToObj(i -> NodeRows.of(i, "node" + i)).toList();
         var nodes = new NodeTable(rows, SECOND_NS, clock.nanoTime());

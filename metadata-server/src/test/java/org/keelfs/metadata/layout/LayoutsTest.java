@@ -213,7 +213,7 @@ class LayoutsTest {
         file = makeFile(local);
         assertTrue(local.submit(new AddChunk(file, 0, CHUNK)).join().result());
         Clock clock = Clock.SYSTEM;
-        var epochs = new Epochs(log);
+        var epochs = ReserveEpochsCommand.epochsOf(log);
         var times =
                 new LeaseTableConfig(
                         30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 100, 1000);

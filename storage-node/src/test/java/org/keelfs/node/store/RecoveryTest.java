@@ -1,12 +1,13 @@
 package org.keelfs.node.store;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -182,7 +183,7 @@ class RecoveryTest {
                         log.commit.awaitDurable(log.commit.appendedPosition());
                     });
             files.forcesLeft = -1;
-            assertNotNull(log.failure.get());
+            await().pollDelay(Duration.ZERO).until(() -> log.failure.get() != null);
             assertThrows(StoreFailedException.class, () -> log.append(2));
             assertEquals(0, ran.get());
         }
@@ -205,7 +206,7 @@ class RecoveryTest {
                                 log.commit.awaitDurable(log.append(i));
                             }
                         });
-                assertNotNull(log.failure.get());
+                await().pollDelay(Duration.ZERO).until(() -> log.failure.get() != null);
             }
             var after = files.kill();
             var replayed = new ArrayList<LogRecord>();

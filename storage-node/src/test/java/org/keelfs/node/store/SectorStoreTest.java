@@ -275,6 +275,37 @@ class SectorStoreTest {
     }
 
     @Test
+    void aPromiseIsReplayed() throws Exception {
+        checkReplay(
+                put(1, 0, 3, 1),
+                new ReplicaRecord.State(
+                        new ChunkId(1), new ReplicaState(Status.LIVE, 9, 1, Digest.EMPTY)));
+    }
+
+    /** A seal takes back a write that ended in doubt. */
+    @Test
+    void aLaterRecordWinsOverAGreaterTimestamp() throws Exception {
+        var older = new ValueRun(new SectorRun(0, 3), new Timestamp(1, 1, 1), TestSectors.of(3, 1));
+        var sealed = new ReplicaState(Status.LIVE, 2, 2, Digest.EMPTY);
+        checkReplay(
+                put(1, 0, 3, 2), new ReplicaRecord.Install(new ChunkId(1), sealed, List.of(older)));
+    }
+
+    private void checkReplay(ReplicaRecord first, ReplicaRecord second) throws Exception {
+        var history = new ArrayList<Logged>();
+        var files = new MemoryFiles();
+        try (var life = new Life(files, history)) {
+            var _ = life.append(first, history);
+            life.store.commit().awaitDurable(life.append(second, history));
+        }
+        deleteIndex();
+        try (var life = new Life(files, history)) {
+            assertEquals(2, history.size());
+            life.check("replayed");
+        }
+    }
+
+    @Test
     void overwrittenSpaceComesBack() throws Exception {
         var history = new ArrayList<Logged>();
         try (var life = new Life(new MemoryFiles(), history)) {

@@ -1,17 +1,15 @@
 package org.keelfs.it.sim.mutant;
 
-import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.keelfs.it.sim.SimCluster;
 import org.keelfs.it.sim.SimOptions;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.register.RegisterReply;
-import org.keelfs.register.ReplicaRecord;
 
 /**
  * DESIGN, "How it is tested": each variant breaks one rule and must be caught within some seeds of
- * its scenario. All but the deposed leader that grants, which the metadata model does not have.
+ * its scenario. The simulator has no real store, so the store's variants are in BrokenStoreTest.
  */
 public enum Mutant {
     /** Nothing is broken. */
@@ -25,24 +23,6 @@ public enum Mutant {
                 crashes(o);
                 o.duplicatePercent = 50;
             }),
-    FAILED_FSYNC_RETRIED(
-            () ->
-                    new SimRules() {
-                        @Override
-                        public boolean failedSyncEndsStore() {
-                            return false;
-                        }
-                    },
-            o -> {
-                crashes(o);
-                o.failedSyncPercent = 150;
-            }),
-    AMNESIAC_REPLICA_VOTES(
-            () -> new NodeMutants.RecoversLess(_ -> List.of()),
-            o -> {
-                losses(o);
-                o.crashPercent = 40;
-            }),
     OLD_COPY_VOTES(
             NodeMutants.OldCopyVotes::new,
             o -> {
@@ -51,26 +31,6 @@ public enum Mutant {
             }),
     IMPOSES_WITH_NEW_TIMESTAMP(ClientMutants.ImposesWithNewTimestamp::new, Mutant::shared),
     FENCES_ON_THE_VALUES_EPOCH(NodeMutants.FencesOnTheValuesEpoch::new, Mutant::losses),
-    PROMISE_NOT_DURABLE(
-            () ->
-                    new NodeMutants.RecoversLess(
-                            log ->
-                                    log.stream()
-                                            .filter(r -> !(r instanceof ReplicaRecord.State))
-                                            .toList()),
-            o -> {
-                crashes(o);
-                o.hints = 100;
-                o.lossPercent = 10;
-                o.writePercent = 15;
-                o.operationsPerClient = 16;
-                o.freezePercent = 80;
-                o.copyPercent = 100;
-                o.healerPercent = 60;
-                o.resumePercent = 0;
-                o.termNs = 15_000;
-                o.deadlineNs = 400_000;
-            }),
     NO_TOMBSTONE(
             NodeMutants.NoTombstone::new,
             o -> {
@@ -150,13 +110,6 @@ public enum Mutant {
             }),
     READS_BEFORE_OPEN(ClientMutants.OpensEarly::new, Mutant::losses),
     READS_FROM_A_REPLICA_THAT_MISSED(ClientMutants.ReadsFromAny::new, Mutant::alone),
-    RECOVERY_BY_GREATEST_TIMESTAMP(
-            NodeMutants.RecoveryByTimestamp::new,
-            o -> {
-                doubts(o);
-                o.crashPercent = 50;
-                o.healerPercent = 80;
-            }),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
     REPLICA_LEFT_BEHIND(ServerMutants.MendsMajority::new, Mutant::losses),
     INSTALL_HALF_APPLIED(
@@ -166,9 +119,7 @@ public enum Mutant {
                 o.healerPercent = 60;
                 o.deadlineNs = 40_000;
             }),
-    DAMAGE_TAKEN_FOR_A_TORN_TAIL(
-            () -> new NodeMutants.RecoversLess(log -> log.subList(0, Math.max(0, log.size() - 1))),
-            Mutant::crashes),
+
     COPY_SEALED_IN_THE_OPERATIONS_EPOCH(NodeMutants.CopySealedTooHigh::new, Mutant::copies),
     COPY_OF_A_REPLICA_THAT_MISSED(
             NodeMutants.CopiesFromWhoMissed::new,

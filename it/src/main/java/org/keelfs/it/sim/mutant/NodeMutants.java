@@ -1,10 +1,7 @@
 package org.keelfs.it.sim.mutant;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.model.ChunkId;
@@ -23,7 +20,6 @@ import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SectorHash;
-import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 
 /** Storage nodes that break one rule. */
@@ -169,25 +165,6 @@ final class NodeMutants {
         }
     }
 
-    /** Recovery leaves out durable records, and the node votes without them. */
-    static final class RecoversLess extends SimRules {
-        private final UnaryOperator<List<ReplicaRecord>> recovery;
-
-        RecoversLess(UnaryOperator<List<ReplicaRecord>> recovery) {
-            this.recovery = recovery;
-        }
-
-        @Override
-        public boolean breaksTables() {
-            return true;
-        }
-
-        @Override
-        public List<ReplicaRecord> recovered(List<ReplicaRecord> durable) {
-            return recovery.apply(durable);
-        }
-    }
-
     /** A trim forgets the sector instead of keeping a hole with its timestamp. */
     static final class TrimAsDeletion extends SimRules {
         @Override
@@ -220,47 +197,6 @@ final class NodeMutants {
         }
     }
 
-    /** Recovery keeps the greatest timestamp of a sector instead of the last record's. */
-    static final class RecoveryByTimestamp extends SimRules {
-        @Override
-        public boolean breaksTables() {
-            return true;
-        }
-
-        @Override
-        public List<ReplicaRecord> recovered(List<ReplicaRecord> durable) {
-            var greatest = new HashMap<StampRun, Timestamp>();
-            return durable.stream().map(record -> greater(record, greatest)).toList();
-        }
-
-        private static ReplicaRecord greater(
-                ReplicaRecord record, Map<StampRun, Timestamp> greatest) {
-            return switch (record) {
-                case ReplicaRecord.Put(var chunk, var state, var values) ->
-                        new ReplicaRecord.Put(chunk, state, greater(chunk, values, greatest));
-                case ReplicaRecord.Install(var chunk, var state, var fixes) ->
-                        new ReplicaRecord.Install(chunk, state, greater(chunk, fixes, greatest));
-                default -> record;
-            };
-        }
-
-        private static List<ValueRun> greater(
-                ChunkId chunk, List<ValueRun> values, Map<StampRun, Timestamp> greatest) {
-            var kept = new ArrayList<ValueRun>();
-            for (ValueRun value : values) {
-                for (int sector = value.run().first(); sector < value.run().end(); sector++) {
-                    var one = value.within(new SectorRun(sector, 1));
-                    var key = new StampRun(one.run(), new Timestamp(chunk.value(), 0, 0), true);
-                    if (one.timestamp().isAfter(greatest.getOrDefault(key, Timestamp.ZERO))) {
-                        greatest.put(key, one.timestamp());
-                        kept.add(one);
-                    }
-                }
-            }
-            return kept;
-        }
-    }
-
     /** The seal of an INSTALL is one record, its values another. */
     static final class InstallHalfApplied extends SimRules {
         @Override
@@ -286,8 +222,30 @@ final class NodeMutants {
     /** A replica that copied claims to have taken part in the newest seal. */
     static final class CopySealedTooHigh extends SimRules {
         @Override
-        public long copiedIn(Membership.Origin origin, RegisterRequest request) {
-            return request.epoch();
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new ReplicaRegister<>(table) {
+                private long epoch;
+
+                @Override
+                public boolean wantsCopy(RegisterRequest request, Membership membership) {
+                    epoch = request.epoch();
+                    return super.wantsCopy(request, membership);
+                }
+
+                @Override
+                public void onCopy(
+                        R token, RegisterRequest step, boolean first, ReplicaEffects<R> out) {
+                    var high =
+                            switch (step) {
+                                case RegisterRequest.Stage(var chunk, _, var fixes) ->
+                                        new RegisterRequest.Stage(chunk, epoch, fixes);
+                                case RegisterRequest.Install(var chunk, _, var fixes, var digest) ->
+                                        new RegisterRequest.Install(chunk, epoch, fixes, digest);
+                                default -> step;
+                            };
+                    super.onCopy(token, high, first, out);
+                }
+            };
         }
     }
 

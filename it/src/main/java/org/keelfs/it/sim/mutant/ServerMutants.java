@@ -1,11 +1,15 @@
 package org.keelfs.it.sim.mutant;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
 import org.keelfs.layout.LayoutDecision;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.Sealing;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.GarbageRow;
@@ -81,13 +85,18 @@ final class ServerMutants {
     /** No chunk is fenced before it is dropped. */
     static final class DropsWithoutFence extends SimRules {
         @Override
-        public boolean couldReach(Tables tables, ChunkRow chunk) {
-            return false;
-        }
+        public Fences fences(Epochs epochs) {
+            return new Fences(epochs) {
+                @Override
+                public List<ChunkChange> beforeChange(Tables tables, InodeId file) {
+                    return List.of();
+                }
 
-        @Override
-        public boolean awaitsFence(GarbageRow garbage) {
-            return false;
+                @Override
+                public boolean mayDrop(GarbageRow row) {
+                    return true;
+                }
+            };
         }
     }
 
