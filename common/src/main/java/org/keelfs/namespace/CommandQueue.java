@@ -63,7 +63,7 @@ public final class CommandQueue<P> {
      * @param payload for the driver
      * @param expected the answer that the server has to give
      * @param touched inodes that the command changed or that its answer depends on
-     * @param made number of the inode that the command makes or truncates, or null
+     * @param emptied number of the inode that the command makes or truncates, or null
      * @param waitsFor the file whose data is stored first, or null
      * @param bytes approximate size in a message
      * @param sinceNs time of the answer to the program
@@ -73,7 +73,7 @@ public final class CommandQueue<P> {
             P payload,
             CommandOutcome expected,
             List<InodeId> touched,
-            @Nullable InodeId made,
+            @Nullable InodeId emptied,
             @Nullable InodeId waitsFor,
             int bytes,
             long sinceNs) {}
@@ -92,7 +92,7 @@ public final class CommandQueue<P> {
     private final Map<InodeId, Long> lastTouching = new LinkedHashMap<>();
 
     /** For each inode the last unanswered command that makes or truncates it. */
-    private final Map<InodeId, Long> making = new LinkedHashMap<>();
+    private final Map<InodeId, Long> lastEmptying = new LinkedHashMap<>();
 
     /** For each file the number of unanswered commands that wait for its data. */
     private final Map<InodeId, Integer> waitedFor = new LinkedHashMap<>();
@@ -108,18 +108,19 @@ public final class CommandQueue<P> {
             P payload,
             CommandOutcome expected,
             List<InodeId> touched,
-            @Nullable InodeId made,
+            @Nullable InodeId emptied,
             @Nullable InodeId waitsFor,
             int bytes,
             long nowNs) {
         long number = ++lastNumber;
-        waiting.add(new Item<>(number, payload, expected, touched, made, waitsFor, bytes, nowNs));
+        waiting.add(
+                new Item<>(number, payload, expected, touched, emptied, waitsFor, bytes, nowNs));
         waitingBytes += bytes;
         for (InodeId inode : touched) {
             lastTouching.put(inode, number);
         }
-        if (made != null) {
-            making.put(made, number);
+        if (emptied != null) {
+            lastEmptying.put(emptied, number);
         }
         if (waitsFor != null) {
             waitedFor.merge(waitsFor, 1, Integer::sum);
@@ -162,8 +163,8 @@ public final class CommandQueue<P> {
      * Number of the last unanswered command that makes or truncates the inode, or 0. The server
      * must have this command before it tells where the bytes of the file are.
      */
-    public long making(InodeId inode) {
-        return making.getOrDefault(inode, 0L);
+    public long lastEmptying(InodeId inode) {
+        return lastEmptying.getOrDefault(inode, 0L);
     }
 
     /**
@@ -204,7 +205,7 @@ public final class CommandQueue<P> {
         }
         List<Item<P>> items = new ArrayList<>();
         Set<InodeId> flushes = new LinkedHashSet<>();
-        boolean makes = false;
+        boolean empties = false;
         long bytes = 0;
         for (Item<P> item : waiting) {
             InodeId file = item.waitsFor;
@@ -212,15 +213,15 @@ public final class CommandQueue<P> {
                     items.size() == BATCH_COMMANDS_MAX || bytes + item.bytes > BATCH_BYTES_MAX;
             // The nodes cannot store a file's data before the server knows the file. The data of
             // other files may be on its way together with it.
-            boolean early = file != null && makes;
+            boolean early = file != null && empties;
             if (!items.isEmpty() && (full || early)) {
                 break;
             }
             Invariant.check(
-                    file == null || !making.containsKey(file),
-                    "command %d waits for its own making",
+                    file == null || !lastEmptying.containsKey(file),
+                    "command %d waits for its own file to be created",
                     item.number);
-            makes |= item.made != null;
+            empties |= item.emptied != null;
             items.add(item);
             bytes += item.bytes;
             if (file != null) {
@@ -260,8 +261,8 @@ public final class CommandQueue<P> {
         for (InodeId inode : item.touched) {
             lastTouching.remove(inode, item.number);
         }
-        if (item.made != null) {
-            making.remove(item.made, item.number);
+        if (item.emptied != null) {
+            lastEmptying.remove(item.emptied, item.number);
         }
         if (item.waitsFor != null) {
             waitedFor.computeIfPresent(item.waitsFor, (_, n) -> n == 1 ? null : n - 1);
@@ -282,7 +283,7 @@ public final class CommandQueue<P> {
         waiting.clear();
         waitingBytes = 0;
         lastTouching.clear();
-        making.clear();
+        lastEmptying.clear();
         waitedFor.clear();
         answered = lastNumber;
         return lost;

@@ -154,7 +154,9 @@ public final class ClientStack implements AutoCloseable {
 
         MasterKey master = Keyring.open(session.volume().getKeyring().toByteArray(), password);
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
-        var names = new NamespaceWriter(session, leases, cache, !config.syncNamespace(), timeoutMs);
+        var names =
+                new NamespaceWriter(
+                        session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
         ChunkIo io = newChunkIo(names);
         closers.push(io::close);
         this.data =
@@ -414,9 +416,9 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** {@link Vfs#takeStores}. Gives up after {@value #STORES_S} s. */
+    /** {@link org.keelfs.client.vfs.FinalFlush#takeStores}. Gives up after {@value #STORES_S} s. */
     void takeStores() {
-        var done = blocking.submit(() -> vfs.takeStores());
+        var done = blocking.submit(() -> vfs.finalFlush().takeStores());
         for (int i = 0; i < STORES_S && !endsWithinASecond(done); i++) {
             LOG.info("Mapped pages are still to be written");
         }
@@ -427,19 +429,19 @@ public final class ClientStack implements AutoCloseable {
      * everything is durable. Gives up after {@value #STUCK_S} s without progress.
      */
     public List<String> flush() {
-        var done = blocking.submit(() -> vfs.flushAll());
+        var done = blocking.submit(() -> vfs.finalFlush().flushAll());
         int last = -1;
         int still = 0;
         while (!done.isDone() && still < STUCK_S) {
             if (endsWithinASecond(done)) {
                 break;
             }
-            int dirty = vfs.unsaved().size();
+            int dirty = vfs.finalFlush().unsaved().size();
             still = dirty == last ? still + 1 : 0;
             last = dirty;
             LOG.info("Unmounting: {} files are still to be written", dirty);
         }
-        return vfs.unsaved().stream().map(vfs::describe).toList();
+        return vfs.finalFlush().unsaved().stream().map(vfs.finalFlush()::describe).toList();
     }
 
     private static boolean endsWithinASecond(java.util.concurrent.Future<?> done) {

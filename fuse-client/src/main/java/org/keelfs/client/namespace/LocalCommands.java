@@ -92,14 +92,14 @@ final class LocalCommands {
     @Nullable List<CommandOutcome> run(
             List<IssuedCommand> asked, @Nullable InodeId waitsFor, long nowNs) {
         List<IssuedCommand> commands = asked.stream().map(this::numbered).toList();
-        InodeId making = made(commands.getLast());
+        InodeId created = made(commands.getLast());
         InodeId truncated = truncated(commands.getLast());
         if (truncated != null && queue.waitsForData()) {
             // Write-back waits for a truncation. So a truncation must never wait for write-back.
             return null;
         }
         boolean walksUp = commands.stream().anyMatch(c -> walksUp(c.command()));
-        var view = new NamespaceView(cache, known, volume, session, pins, making, walksUp);
+        var view = new NamespaceView(cache, known, volume, session, pins, created, walksUp);
         List<CommandOutcome> outcomes = new ArrayList<>(commands.size());
         try {
             for (IssuedCommand issued : commands) {

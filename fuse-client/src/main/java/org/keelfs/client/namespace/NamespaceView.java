@@ -55,12 +55,12 @@ final class NamespaceView implements NamespaceTables {
     private final Map<InodeId, Boolean> pins = new LinkedHashMap<>();
     private final Set<InodeId> touched = new LinkedHashSet<>();
     private SessionRow session;
-    private final @Nullable InodeId making;
+    private final @Nullable InodeId created;
 
     /**
      * @param session with its unused inode numbers
      * @param pinsBefore inodes that this session has pinned
-     * @param making number that a command of this run gives to a new inode, or null
+     * @param created number that a command of this run gives to a new inode, or null
      */
     NamespaceView(
             MetadataCache cache,
@@ -68,14 +68,14 @@ final class NamespaceView implements NamespaceTables {
             VolumeRow volume,
             SessionRow session,
             Set<InodeId> pinsBefore,
-            @Nullable InodeId making,
+            @Nullable InodeId created,
             boolean walksUp) {
         this.cache = cache;
         this.known = known;
         this.volume = volume;
         this.session = session;
         this.pinsBefore = pinsBefore;
-        this.making = making;
+        this.created = created;
         this.walksUp = walksUp;
     }
 
@@ -87,7 +87,7 @@ final class NamespaceView implements NamespaceTables {
 
     private void requireWrite(InodeId id) {
         touched.add(id);
-        require(id.equals(making) || known.covers(id, LeaseMode.WRITE));
+        require(id.equals(created) || known.covers(id, LeaseMode.WRITE));
     }
 
     // ---- inodes
@@ -224,7 +224,7 @@ final class NamespaceView implements NamespaceTables {
         if (changed != null) {
             return changed;
         }
-        if (id.equals(making)) {
+        if (id.equals(created)) {
             return Map.of();
         }
         touched.add(id);
@@ -399,7 +399,7 @@ final class NamespaceView implements NamespaceTables {
             return;
         }
         Map<Name, byte[]> changed = xattrs.get(id);
-        boolean made = id.equals(making);
+        boolean made = id.equals(created);
         byte[] target = row.target().length == 0 ? null : row.target();
         cache.replace(
                 new CachedInode(

@@ -15,6 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.MetadataCache;
@@ -23,6 +24,7 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
@@ -31,6 +33,7 @@ import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
@@ -59,6 +62,7 @@ public final class NamespaceWriter {
     private static final long LOOK_NS = 50_000_000;
 
     private final MetadataSession session;
+    private final Clock clock;
     private final Leases leases;
     private final MetadataCache cache;
     private final boolean enabled;
@@ -92,9 +96,11 @@ public final class NamespaceWriter {
             MetadataSession session,
             Leases leases,
             MetadataCache cache,
+            Clock clock,
             boolean enabled,
             long timeoutMs) {
         this.session = session;
+        this.clock = clock;
         this.leases = leases;
         this.cache = cache;
         this.enabled = enabled;
@@ -366,7 +372,7 @@ public final class NamespaceWriter {
         synchronized (this) {
             long last = 0;
             for (InodeId inode : inodes) {
-                last = Math.max(last, queue.making(inode));
+                last = Math.max(last, queue.lastEmptying(inode));
             }
             await(last);
         }
@@ -381,12 +387,12 @@ public final class NamespaceWriter {
             return true;
         }
         synchronized (this) {
-            long making = queue.making(inode);
-            if (making != 0) {
-                queue.want(making);
+            long lastEmptying = queue.lastEmptying(inode);
+            if (lastEmptying != 0) {
+                queue.want(lastEmptying);
                 wakeSender();
             }
-            return making == 0;
+            return lastEmptying == 0;
         }
     }
 
@@ -508,5 +514,15 @@ public final class NamespaceWriter {
         Set<InodeId> inodes = new LinkedHashSet<>();
         lost.forEach(item -> inodes.addAll(item.touched()));
         return List.copyOf(inodes);
+    }
+
+    /** A command that begins now. */
+    public IssuedCommand issue(Caller caller, NamespaceCommand<?> command) {
+        return new IssuedCommand(caller, clock.wallNs(), command);
+    }
+
+    /** A command that pins a file, or ends its pin. */
+    public IssuedCommand issuePin(InodeId inode, boolean pinned) {
+        return issue(Caller.ROOT, new PinCommand(inode, pinned));
     }
 }

@@ -60,10 +60,10 @@ final class NodeLink {
     private final long attemptMs;
 
     @GuardedBy("this")
-    private final ArrayDeque<Operation> small = new ArrayDeque<>();
+    private final ArrayDeque<Queued> small = new ArrayDeque<>();
 
     @GuardedBy("this")
-    private final ArrayDeque<Operation> large = new ArrayDeque<>();
+    private final ArrayDeque<Queued> large = new ArrayDeque<>();
 
     @GuardedBy("this")
     private int largeBytes;
@@ -85,13 +85,13 @@ final class NodeLink {
     @GuardedBy("this")
     private boolean silent;
 
-    private record Operation(
+    private record Queued(
             Function<NodeId, SignedCapability> capabilities,
             RegisterRequest request,
             AnswerSink sink,
             int bytes) {}
 
-    private record Frame(List<Operation> operations, boolean isLarge) {}
+    private record Frame(List<Queued> operations, boolean isLarge) {}
 
     NodeLink(NodeId node, RpcClient client, long attemptMs) {
         this.node = node;
@@ -128,8 +128,7 @@ final class NodeLink {
             for (RegisterRequest request : requests) {
                 int bytes = RegisterCodec.bytesMax(request);
                 boolean isLarge = RegisterCodec.valueBytes(request) > 0;
-                (isLarge ? large : small)
-                        .addLast(new Operation(capabilities, request, sink, bytes));
+                (isLarge ? large : small).addLast(new Queued(capabilities, request, sink, bytes));
                 largeBytes += isLarge ? bytes : 0;
             }
         }
@@ -156,7 +155,7 @@ final class NodeLink {
     }
 
     private void giveUpIfSilent() {
-        List<Operation> waiting = List.of();
+        List<Queued> waiting = List.of();
         synchronized (this) {
             if (silent) {
                 waiting = List.copyOf(large);
@@ -164,7 +163,7 @@ final class NodeLink {
                 largeBytes = 0;
             }
         }
-        for (Operation operation : waiting) {
+        for (Queued operation : waiting) {
             release(operation.request);
             operation.sink.onFailure(node, operation.request, node + " is silent");
         }
@@ -181,7 +180,7 @@ final class NodeLink {
         if (!isLarge && (small.isEmpty() || !hasRoom(smallFrames, 0, small.size()))) {
             return null;
         }
-        var operations = new ArrayList<Operation>();
+        var operations = new ArrayList<Queued>();
         int _ = take(small, MessageLimits.SMALL_OPERATIONS_BYTES_MAX, operations);
         if (isLarge) {
             largeBytes -= take(large, MessageLimits.LARGE_OPERATIONS_BYTES_MAX, operations);
@@ -193,7 +192,7 @@ final class NodeLink {
     }
 
     /** Moves operations that fit into a frame, at least one. Returns their bytes. */
-    private static int take(ArrayDeque<Operation> from, int bytesMax, List<Operation> into) {
+    private static int take(ArrayDeque<Queued> from, int bytesMax, List<Queued> into) {
         int bytes = 0;
         while (!from.isEmpty() && into.size() < MessageLimits.OPERATIONS_MAX) {
             int next = from.getFirst().bytes;
@@ -219,7 +218,7 @@ final class NodeLink {
         var capabilities = new ArrayList<SignedCapability>();
         Map<SignedCapability, Integer> indexes = new IdentityHashMap<>();
         var operations = new ArrayList<RegisterCodec.Operation>(frame.operations.size());
-        for (Operation operation : frame.operations) {
+        for (Queued operation : frame.operations) {
             SignedCapability capability = operation.capabilities.apply(node);
             int index =
                     indexes.computeIfAbsent(
@@ -279,7 +278,7 @@ final class NodeLink {
             return;
         }
         for (int i = 0; i < answers.size(); i++) {
-            Operation operation = frame.operations.get(i);
+            Queued operation = frame.operations.get(i);
             operation.sink.onAnswer(node, operation.request, answers.get(i), reply.payload());
         }
     }
@@ -293,7 +292,7 @@ final class NodeLink {
                         + address()
                         + ": "
                         + (cause == null ? "no answer" : cause.getMessage());
-        for (Operation operation : frame.operations) {
+        for (Queued operation : frame.operations) {
             operation.sink.onFailure(node, operation.request, why);
         }
     }

@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import org.keelfs.base.Clock;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.model.Attributes;
@@ -15,7 +16,8 @@ final class AccessTimes {
     /** A read after this time changes the access time even when the file has not changed. */
     private static final long DAY_NS = 24 * 3600 * 1_000_000_000L;
 
-    private final VfsContext vfs;
+    private final FileStates states;
+    private final Clock clock;
     private final AccessRule rule;
     private final Handles handles;
     private final InodeReader reader;
@@ -25,12 +27,14 @@ final class AccessTimes {
      * @param rule of the mount
      */
     AccessTimes(
-            VfsContext vfs,
+            FileStates states,
+            Clock clock,
             AccessRule rule,
             Handles handles,
             InodeReader reader,
             WriteBacks writeBacks) {
-        this.vfs = vfs;
+        this.states = states;
+        this.clock = clock;
         this.rule = rule;
         this.handles = handles;
         this.reader = reader;
@@ -47,8 +51,8 @@ final class AccessTimes {
         if (known == null || !isDue(reader.overlay(known.attributes()), flags)) {
             return;
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
-            state.onAccess(vfs.clock().wallNs());
+        try (FileState state = states.locked(call, inode)) {
+            state.onAccess(clock.wallNs());
         }
         writeBacks.noteAccess(inode);
     }
@@ -65,6 +69,6 @@ final class AccessTimes {
                 && !InodeFlags.keepsNoAccessTime(seen)
                 && (seen.atimeNs() <= seen.mtimeNs()
                         || seen.atimeNs() <= seen.ctimeNs()
-                        || vfs.clock().wallNs() - seen.atimeNs() >= DAY_NS);
+                        || clock.wallNs() - seen.atimeNs() >= DAY_NS);
     }
 }

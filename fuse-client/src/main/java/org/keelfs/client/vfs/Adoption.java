@@ -76,9 +76,9 @@ final class Adoption {
                 }
             };
 
-    Adoption(VfsContext vfs, DirectoryOperations directories) {
-        this.names = vfs.names();
-        this.leases = vfs.leases();
+    Adoption(Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
+        this.names = writer;
+        this.leases = leases;
         this.directories = directories;
     }
 

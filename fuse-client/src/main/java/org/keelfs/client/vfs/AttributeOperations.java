@@ -3,9 +3,13 @@ package org.keelfs.client.vfs;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
@@ -28,18 +32,37 @@ final class AttributeOperations {
     /** Chunks whose sectors are counted: each one costs a round trip to the nodes. */
     private static final int COUNTED_CHUNKS_MAX = 64;
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
+    private final Clock clock;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final int chunkBytes;
     final Truncations truncations;
 
-    AttributeOperations(VfsContext vfs, InodeReader reader, WriteBacks writeBacks, int chunkBytes) {
-        this.vfs = vfs;
+    AttributeOperations(
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            Clock clock,
+            InodeReader reader,
+            WriteBacks writeBacks,
+            int chunkBytes) {
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
+        this.clock = clock;
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncations = new Truncations(vfs.leases().operationTimeoutMs());
+        this.truncations = new Truncations(leases.operationTimeoutMs());
     }
 
     /** Attributes for the answer to GETATTR. */
@@ -59,14 +82,14 @@ final class AttributeOperations {
         if (size < 0 || size > FileSize.MAX_BYTES) {
             throw new FsException(size < 0 ? Errno.EINVAL : Errno.EFBIG);
         }
-        try (LeaseUse use = vfs.leases().tryUse(inode, LeaseMode.WRITE, false)) {
+        try (LeaseUse use = leases.tryUse(inode, LeaseMode.WRITE, false)) {
             if (use != null && kernelKnowsSize(inode)) {
                 return setSize(call, inode, size, change);
             }
         }
         // The kernel writes no mapped page back during a truncation (fuse_set_nowrite in
         // fs/fuse/dir.c), and a recall waits for these pages.
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         boolean holdsUpRecall = state != null && state.pages.mayExist();
         return truncations.run(
                 call,
@@ -79,7 +102,7 @@ final class AttributeOperations {
     }
 
     private boolean kernelKnowsSize(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         OwnedFile file = state == null ? null : state.ownedOrNull();
         return file != null && (file.isMadeHere || file.wasTruncated);
     }
@@ -87,7 +110,7 @@ final class AttributeOperations {
     /** The caller uses the WRITE lease. */
     private Attributes setSize(Call call, InodeId inode, long size, AttributeChange change) {
         Attributes known = reader.underLease(call, inode);
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
@@ -111,7 +134,7 @@ final class AttributeOperations {
         if (size < file.size() || file.trimBound() > file.size()) {
             return false;
         }
-        file.onWrite(size, vfs.clock().wallNs(), change.killSuidGid());
+        file.onWrite(size, clock.wallNs(), change.killSuidGid());
         writeBacks.note(state.inode);
         return true;
     }
@@ -131,16 +154,16 @@ final class AttributeOperations {
     }
 
     private Attributes setOrRemoved(Call call, InodeId inode, AttributeChange change) {
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             return apply(call, state, change);
         } catch (FsException e) {
             boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
-            Attributes removed = gone ? vfs.cache().removed(inode) : null;
+            Attributes removed = gone ? cache.removed(inode) : null;
             if (removed == null) {
                 throw e;
             }
-            Attributes changed = RemovedInodes.changed(removed, change, vfs.clock().wallNs());
-            vfs.cache().sawRemoved(changed);
+            Attributes changed = RemovedInodes.changed(removed, change, clock.wallNs());
+            cache.sawRemoved(changed);
             return changed;
         }
     }
@@ -149,7 +172,7 @@ final class AttributeOperations {
     private void resize(FileState state, long size) {
         OwnedFile file = state.owned();
         if (size > file.size() && file.trimBound() > file.size()) {
-            vfs.data().trim(state.inode, file.size(), file.trimBound());
+            data.trim(state.inode, file.size(), file.trimBound());
             file.trimmed();
         }
         // The server needs the old size to drop the chunks behind the new one.
@@ -177,7 +200,7 @@ final class AttributeOperations {
         }
         call.beforeWait();
         state.awaitSent();
-        try (NamespaceWriter.Change _ = vfs.names().change(List.of(state.inode))) {
+        try (NamespaceWriter.Change _ = writer.change(List.of(state.inode))) {
             return submit(call, state, change);
         }
     }
@@ -194,8 +217,8 @@ final class AttributeOperations {
     }
 
     private @Nullable Attributes tryLocal(Call call, FileState state, AttributeChange change) {
-        int flushesBefore = vfs.data().writeBacks(state.inode);
-        CommandOutcome outcome = vfs.names().tryLocal(command(call, state.inode, change));
+        int flushesBefore = data.writeBacks(state.inode);
+        CommandOutcome outcome = writer.tryLocal(command(call, state.inode, change));
         if (outcome == null) {
             return null;
         }
@@ -220,12 +243,12 @@ final class AttributeOperations {
         }
         commands.add(command(call, state.inode, change));
         Attributes attributes;
-        int flushesBefore = vfs.data().writeBacks(state.inode);
+        int flushesBefore = data.writeBacks(state.inode);
         try {
             List<CommandOutcome> outcomes =
                     change.size() == null
-                            ? vfs.names().submit(commands)
-                            : vfs.names().submitToTheEnd(commands, Call::answerEarly);
+                            ? writer.submit(commands)
+                            : writer.submitToTheEnd(commands, Call::answerEarly);
             attributes = outcomes.getLast().orThrow().inodeOrThrow();
         } catch (FsException e) {
             state.putBack(kill); // A second time does no harm.
@@ -247,8 +270,8 @@ final class AttributeOperations {
                 new SetAttributesCommand(
                         inode, null, null, null, null, null, null, flags, false, false, false,
                         false, 0);
-        try (NamespaceWriter.Change _ = vfs.names().change(List.of(inode))) {
-            var _ = vfs.names().submitOne(vfs.command(call.caller(), set));
+        try (NamespaceWriter.Change _ = writer.change(List.of(inode))) {
+            var _ = writer.submitOne(writer.issue(call.caller(), set));
         }
     }
 
@@ -266,7 +289,7 @@ final class AttributeOperations {
         }
         if (size != null) {
             long old = file.size();
-            boolean sparse = file.hasHoles(vfs.data().untoldSectors(state.inode));
+            boolean sparse = file.hasHoles(data.untoldSectors(state.inode));
             // Change the size first: readers check it again after they have read the bytes.
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
@@ -286,12 +309,12 @@ final class AttributeOperations {
      */
     private boolean truncateBytes(InodeId inode, long old, long size, int flushesBefore) {
         try {
-            vfs.data().truncate(inode, old, size);
+            data.truncate(inode, old, size);
         } catch (FsException e) {
             LOG.info("{}: old bytes are left behind its end: {}", inode, e.getMessage());
             return false;
         }
-        return flushesBefore >= 0 && vfs.data().writeBacks(inode) == flushesBefore;
+        return flushesBefore >= 0 && data.writeBacks(inode) == flushesBefore;
     }
 
     /**
@@ -302,13 +325,13 @@ final class AttributeOperations {
         long size = file.size();
         try {
             if (file.trimBound() > size) {
-                vfs.data().trim(inode, size, file.trimBound());
+                data.trim(inode, size, file.trimBound());
                 file.trimmed();
             }
         } catch (FsException e) {
             LOG.info("{}: the space behind its end is not freed yet: {}", inode, e.getMessage());
         }
-        vfs.data().tellAllocatedDelta(inode, file::addAllocated);
+        data.tellAllocatedDelta(inode, file::addAllocated);
         long sectors = Math.ceilDiv(size, SECTOR);
         file.limitAllocated(knownSectors, sparse ? keptSectors(inode, size, sectors) : sectors);
         writeBacks.note(inode);
@@ -321,7 +344,7 @@ final class AttributeOperations {
             return sectorsMax;
         }
         try {
-            return vfs.data().allocated(inode, 0, chunks) - vfs.data().untoldSectors(inode);
+            return data.allocated(inode, 0, chunks) - data.untoldSectors(inode);
         } catch (FsException e) {
             LOG.info("{}: its sectors are not counted: {}", inode, e.getMessage());
             return sectorsMax;
@@ -345,7 +368,7 @@ final class AttributeOperations {
                         change.handle() != 0,
                         change.killSuidGid(),
                         0);
-        return vfs.command(call.caller(), set);
+        return writer.issue(call.caller(), set);
     }
 
     private static boolean isNow(@Nullable Long timeNs) {

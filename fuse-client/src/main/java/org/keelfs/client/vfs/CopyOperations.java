@@ -4,6 +4,8 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
@@ -29,7 +31,10 @@ final class CopyOperations {
     /** Attempts to clone while other local programs write. Then the bytes are copied. */
     private static final int ATTEMPTS_MAX = 3;
 
-    private final VfsContext vfs;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
@@ -45,12 +50,18 @@ final class CopyOperations {
     private record Chunks(Range range, long source, long target, int count) {}
 
     CopyOperations(
-            VfsContext vfs,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
             InodeReader reader,
             FileOperations files,
             WriteBacks writeBacks,
             int chunkBytes) {
-        this.vfs = vfs;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.reader = reader;
         this.files = files;
         this.writeBacks = writeBacks;
@@ -113,12 +124,12 @@ final class CopyOperations {
                 LeaseUse _ =
                         sourceFirst ? writing(call, range.target) : reading(call, range.source)) {
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-                vfs.data().flush(range.source);
-                vfs.data().flush(range.target);
+                data.flush(range.source);
+                data.flush(range.target);
                 Chunks chunks = plan(range);
                 if (chunks == null
-                        || vfs.data().isInDoubt(range.source)
-                        || vfs.data().isInDoubt(range.target)) {
+                        || data.isInDoubt(range.source)
+                        || data.isInDoubt(range.target)) {
                     return 0;
                 }
                 long cloned = clone(call, chunks, sourceFirst);
@@ -161,12 +172,12 @@ final class CopyOperations {
     }
 
     private long sizeOf(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         OwnedFile file = state == null ? null : state.ownedOrNull();
         if (file != null) {
             return file.size();
         }
-        var known = vfs.cache().inode(inode);
+        var known = cache.inode(inode);
         return known == null ? 0 : known.attributes().size();
     }
 
@@ -174,13 +185,13 @@ final class CopyOperations {
     private long clone(Call call, Chunks chunks, boolean sourceFirst) {
         InodeId source = chunks.range.source;
         InodeId target = chunks.range.target;
-        long sectors = vfs.data().freeze(source, chunks.source, chunks.source + chunks.count);
-        try (FileState first = vfs.files().locked(call, sourceFirst ? source : target)) {
-            try (FileState second = vfs.files().locked(call, sourceFirst ? target : source)) {
+        long sectors = data.freeze(source, chunks.source, chunks.source + chunks.count);
+        try (FileState first = states.locked(call, sourceFirst ? source : target)) {
+            try (FileState second = states.locked(call, sourceFirst ? target : source)) {
                 // From here on no local program can write either file.
                 FileState to = sourceFirst ? second : first;
                 FileState from = sourceFirst ? first : second;
-                boolean clean = !vfs.data().isDirty(source) && !vfs.data().isDirty(target);
+                boolean clean = !data.isDirty(source) && !data.isDirty(target);
                 return clean && chunks.equals(plan(chunks.range))
                         ? cloneLocked(call, chunks, sectors, from, to)
                         : 0;
@@ -194,14 +205,14 @@ final class CopyOperations {
         if (target.size() < chunks.range.to && target.trimBound() > target.size()) {
             // Trim only up to the replaced chunks: zeros in these chunks would overwrite the
             // clone later.
-            vfs.data().trim(to.inode, target.size(), Math.min(target.trimBound(), chunks.range.to));
+            data.trim(to.inode, target.size(), Math.min(target.trimBound(), chunks.range.to));
         }
         // The server compares the sizes, and an old size that arrives later would undo the
         // clone.
         writeBacks.sendLocked(from);
         writeBacks.sendLocked(to);
         long endChunk = chunks.target + chunks.count;
-        long before = vfs.data().allocated(to.inode, chunks.target, endChunk);
+        long before = data.allocated(to.inode, chunks.target, endChunk);
         var clone =
                 new CloneCommand(
                         from.inode,
@@ -212,13 +223,12 @@ final class CopyOperations {
                         end,
                         sectors - before,
                         call.mustKillSuidGid());
-        try (NamespaceWriter.Change _ = vfs.names().change(List.of(from.inode, to.inode))) {
+        try (NamespaceWriter.Change _ = writer.change(List.of(from.inode, to.inode))) {
             Attributes attributes;
             try {
                 attributes =
-                        vfs.names()
-                                .submitToTheEnd(
-                                        List.of(vfs.command(call.caller(), clone)),
+                        writer.submitToTheEnd(
+                                        List.of(writer.issue(call.caller(), clone)),
                                         Call::answerEarly)
                                 .getFirst()
                                 .orThrow()
@@ -231,7 +241,7 @@ final class CopyOperations {
             } finally {
                 // The mount may know the old chunks, even after an error. It must forget them
                 // before the size grows, or a parallel read sees zeros.
-                vfs.data().replaced(to.inode, chunks.target, endChunk);
+                data.replaced(to.inode, chunks.target, endChunk);
             }
             target.onCloned(attributes, FileSize.chunkEnd(endChunk - 1, chunkBytes));
         }

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
@@ -20,25 +22,31 @@ import org.keelfs.wire.proto.MetadataProto.SubmitReply;
  * other calls get meanwhile.
  */
 final class DirectoryChange implements AutoCloseable {
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
     private final InodeId inode;
     private final CachedDirectory directory;
     private final NamespaceWriter.Change change;
     private boolean settled;
 
-    private DirectoryChange(VfsContext vfs, InodeId inode, NamespaceWriter.Change change) {
-        this.vfs = vfs;
-        this.inode = inode;
-        this.directory = vfs.cache().directory(inode);
-        this.change = change;
-        directory.beginChange();
-    }
-
     /** Begins a change of a directory and of other inodes. */
-    static DirectoryChange begin(VfsContext vfs, InodeId directory, InodeId... others) {
+    DirectoryChange(
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            InodeId inode,
+            InodeId... others) {
         List<InodeId> changing = new ArrayList<>(List.of(others));
-        changing.add(directory);
-        return new DirectoryChange(vfs, directory, vfs.names().change(changing));
+        changing.add(inode);
+        this.change = writer.change(changing);
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.inode = inode;
+        this.directory = cache.directory(inode);
+
+        directory.beginChange();
     }
 
     /** Submits commands. Returns the result of the last one, or throws its error. */
@@ -52,7 +60,7 @@ final class DirectoryChange implements AutoCloseable {
      * @param onArrival as for {@link MetadataSession#call}
      */
     CommandOutcome submit(List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
-        List<CommandOutcome> outcomes = vfs.names().submit(commands, onArrival);
+        List<CommandOutcome> outcomes = writer.submit(commands, onArrival);
         settled = true;
         return outcomes.getLast().orThrow();
     }
@@ -63,7 +71,7 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     void put(Name name, Child child) {
-        if (vfs.leases().covers(inode, LeaseMode.READ)) {
+        if (leases.covers(inode, LeaseMode.READ)) {
             directory.put(name, child);
             if (directory.nextPosition() > 0) {
                 directory.nextPosition(Math.max(directory.nextPosition(), child.position() + 1));
@@ -74,7 +82,7 @@ final class DirectoryChange implements AutoCloseable {
     }
 
     void remove(Name name) {
-        if (vfs.leases().covers(inode, LeaseMode.READ)) {
+        if (leases.covers(inode, LeaseMode.READ)) {
             directory.putAbsence(name);
         } else {
             directory.forget(name);
@@ -94,11 +102,11 @@ final class DirectoryChange implements AutoCloseable {
     @Override
     public void close() {
         directory.endChange();
-        CachedDirectory now = vfs.cache().directoryIfPresent(inode);
+        CachedDirectory now = cache.directoryIfPresent(inode);
         if (now != null && (now != directory || !settled)) {
             // The directory was recalled and read again meanwhile, possibly before the change.
             // Or the outcome of the change is unknown.
-            vfs.cache().forgetDirectory(inode);
+            cache.forgetDirectory(inode);
         }
         change.close();
     }

@@ -8,8 +8,10 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedDirectory.Listed;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.cache.NameFilter;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.lease.LeaseMode;
@@ -46,19 +48,25 @@ final class DirectoryOperations {
     /** These pages take up to this long. */
     private static final long LOAD_NS = 20_000_000;
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final MetadataCache cache;
+    private final FileStates states;
     private final NamespaceClient namespace;
     private final Handles handles;
     private final KernelNames kernelNames;
     private final InodeReader reader;
 
     DirectoryOperations(
-            VfsContext vfs,
+            Leases leases,
+            MetadataCache cache,
+            FileStates states,
             NamespaceClient namespace,
             Handles handles,
             KernelNames kernelNames,
             InodeReader reader) {
-        this.vfs = vfs;
+        this.leases = leases;
+        this.cache = cache;
+        this.states = states;
         this.namespace = namespace;
         this.handles = handles;
         this.kernelNames = kernelNames;
@@ -69,7 +77,7 @@ final class DirectoryOperations {
         if (!reader.attributes(call, inode).isDirectory()) {
             throw new FsException(Errno.ENOTDIR);
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             // An open directory outlives its name, as a file does.
             state.onOpen(false, false);
             var handle = new FileHandle(inode, 0, false, state.errors.toldBefore());
@@ -123,10 +131,10 @@ final class DirectoryOperations {
     }
 
     private @Nullable CachedDirectory complete(InodeId inode) {
-        if (!vfs.leases().covers(inode, LeaseMode.READ)) {
+        if (!leases.covers(inode, LeaseMode.READ)) {
             return null;
         }
-        CachedDirectory cached = vfs.cache().directoryIfPresent(inode);
+        CachedDirectory cached = cache.directoryIfPresent(inode);
         return cached != null && cached.isComplete() ? cached : null;
     }
 
@@ -161,10 +169,10 @@ final class DirectoryOperations {
     }
 
     private @Nullable Entry knownEntry(InodeId directory, Listed listed) {
-        if (!vfs.leases().covers(directory, LeaseMode.READ)) {
+        if (!leases.covers(directory, LeaseMode.READ)) {
             return null;
         }
-        CachedDirectory cached = vfs.cache().directoryIfPresent(directory);
+        CachedDirectory cached = cache.directoryIfPresent(directory);
         Child known = cached == null ? null : cached.find(listed.name());
         if (known == null || !known.inode().equals(listed.child().inode())) {
             return null;
@@ -203,7 +211,7 @@ final class DirectoryOperations {
     private DirectoryPage fetch(ReadDirectoryRequest.Builder request) {
         var inode = new InodeId(request.getInode());
         long position = request.getAfterPosition();
-        CachedDirectory cached = vfs.cache().directory(inode);
+        CachedDirectory cached = cache.directory(inode);
         long ticket = cached.ticket();
         ReadDirectoryReply reply =
                 namespace.readDirectory(request, r -> learn(inode, cached, ticket, position, r));
@@ -224,14 +232,13 @@ final class DirectoryOperations {
             long ticket,
             long after,
             ReadDirectoryReply reply) {
-        vfs.leases().onGrant(reply.getLease(), () -> learnNames(cached, ticket, after, reply));
+        leases.onGrant(reply.getLease(), () -> learnNames(cached, ticket, after, reply));
         for (DirectoryEntry entry : reply.getEntriesList()) {
             learnInode(entry);
-            vfs.cache()
-                    .sawAt(
-                            new InodeId(entry.getInode()),
-                            directory,
-                            Name.of(entry.getName().toByteArray()));
+            cache.sawAt(
+                    new InodeId(entry.getInode()),
+                    directory,
+                    Name.of(entry.getName().toByteArray()));
         }
     }
 
@@ -267,19 +274,19 @@ final class DirectoryOperations {
 
     /** Whether this mount can decide changes of the directory itself. */
     boolean isOwned(InodeId directory) {
-        CachedDirectory cached = vfs.cache().directoryIfPresent(directory);
-        CachedInode inode = vfs.cache().inode(directory);
+        CachedDirectory cached = cache.directoryIfPresent(directory);
+        CachedInode inode = cache.inode(directory);
         return cached != null
                 && cached.nextPosition() > 0
                 && inode != null
                 && inode.xattrs() != null
-                && vfs.leases().covers(directory, LeaseMode.WRITE);
+                && leases.covers(directory, LeaseMode.WRITE);
     }
 
     /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
     void own(Call call, InodeId directory) {
         try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, false)) {
-            vfs.leases().expectUse(directory, LOAD_NS);
+            leases.expectUse(directory, LOAD_NS);
         }
         var _ = reader.xattrs(call, directory);
         load(directory);
@@ -290,18 +297,18 @@ final class DirectoryOperations {
      * takes turns with others reads only the names that are new since its last turn.
      */
     private void load(InodeId inode) {
-        CachedDirectory cached = vfs.cache().directory(inode);
+        CachedDirectory cached = cache.directory(inode);
         long ticket = cached.ticket();
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
-        boolean inTurns = !known && vfs.leases().isContended(inode);
-        NameFilter seen = inTurns ? vfs.cache().namesSeen(inode) : null;
+        boolean inTurns = !known && leases.isContended(inode);
+        NameFilter seen = inTurns ? cache.namesSeen(inode) : null;
         long position = seen == null ? 0 : seen.listedTo();
         for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
             DirectoryPage page = fetch(entriesBehind(inode, position));
             known = page.end();
             position = known ? page.lastPosition() : page.endsAt();
             if (inTurns && seen == null && !known) {
-                seen = vfs.cache().beginNamesSeen(inode);
+                seen = cache.beginNamesSeen(inode);
             }
             if (seen != null) {
                 seen.onListed(page.entries(), position);

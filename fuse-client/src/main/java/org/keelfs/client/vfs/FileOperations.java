@@ -2,11 +2,15 @@ package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
@@ -17,7 +21,11 @@ final class FileOperations {
     /** Returned instead of an offset: the kernel must drop pages before the write. */
     private static final int AGAIN = -1;
 
-    private final VfsContext vfs;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
+    private final Clock clock;
     private final Handles handles;
     private final KernelCache kernel;
     private final InodeReader reader;
@@ -25,13 +33,21 @@ final class FileOperations {
     private final LockOperations locks;
 
     FileOperations(
-            VfsContext vfs,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            Clock clock,
             Handles handles,
             KernelCache kernel,
             InodeReader reader,
             WriteBacks writeBacks,
             LockOperations locks) {
-        this.vfs = vfs;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
+        this.clock = clock;
         this.handles = handles;
         this.kernel = kernel;
         this.reader = reader;
@@ -41,7 +57,7 @@ final class FileOperations {
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
     private void notePage(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state != null && !state.pages.mayExist()) {
             state.pages.onMapped();
         }
@@ -76,7 +92,7 @@ final class FileOperations {
     }
 
     private int fillPages(Call call, InodeId inode, long offset, ByteBuffer target) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state == null) {
             return readUnderLease(call, inode, offset, target);
         }
@@ -90,7 +106,7 @@ final class FileOperations {
 
     private int readUnderLease(Call call, InodeId inode, long offset, ByteBuffer target) {
         int start = target.position();
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         OwnedFile file = state == null ? null : state.ownedOrNull();
         for (; ; target.position(start)) {
             int shrinks = file == null ? 0 : file.shrinks();
@@ -110,7 +126,7 @@ final class FileOperations {
         int limit = target.limit();
         target.limit(target.position() + count);
         try {
-            if (!vfs.data().read(inode, offset, target, call.mayBlock())) {
+            if (!data.read(inode, offset, target, call.mayBlock())) {
                 throw new WouldBlock();
             }
         } finally {
@@ -171,7 +187,7 @@ final class FileOperations {
     /** State of the file when this handle writes past the kernel's pages, else null. */
     private @Nullable FileState stateOfDirect(long handle) {
         FileHandle open = handles.file(handle);
-        return open == null || open.cached ? null : vfs.files().ifPresent(open.inode);
+        return open == null || open.cached ? null : states.ifPresent(open.inode);
     }
 
     /** Makes the kernel drop its pages of the range. Returns the number of fills before that. */
@@ -201,11 +217,11 @@ final class FileOperations {
     }
 
     private long writeUnderLease(Call call, InodeId inode, long handle, Write write) {
-        CachedInode known = vfs.cache().inode(inode);
+        CachedInode known = cache.inode(inode);
         if (known != null && !write.fromPageCache()) {
             InodeFlags.requireMayWrite(known.attributes());
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
             locks.check(handle);
             long at = write.append() ? state.owned().size() : write.offset();
@@ -223,7 +239,7 @@ final class FileOperations {
         if (!file.equals(state.ownedOrNull())) {
             // Some of the lost bytes may be from earlier writes.
             state.errors.add(Errno.EIO);
-            boolean _ = vfs.data().abandon(state.inode);
+            boolean _ = data.abandon(state.inode);
             throw new FsException(Errno.EIO, state.inode + ": the lease was lost");
         }
     }
@@ -241,7 +257,7 @@ final class FileOperations {
             trimBehind(state.inode, file);
         }
         try {
-            if (!vfs.data().write(state.inode, at, source, size, call.mayBlock())) {
+            if (!data.write(state.inode, at, source, size, call.mayBlock())) {
                 throw new WouldBlock();
             }
         } catch (FsException e) {
@@ -251,12 +267,12 @@ final class FileOperations {
             throw e;
         }
         checkStillOwned(state, file);
-        file.onWrite(end, vfs.clock().wallNs(), killSuidGid);
+        file.onWrite(end, clock.wallNs(), killSuidGid);
     }
 
     /** Erases bytes that the nodes may hold behind the size, before the file grows over them. */
     void trimBehind(InodeId inode, OwnedFile file) {
-        vfs.data().trim(inode, file.size(), file.trimBound());
+        data.trim(inode, file.size(), file.trimBound());
         file.trimmed();
     }
 
@@ -266,11 +282,11 @@ final class FileOperations {
         call.beforeWait();
         FsException failure = null;
         try {
-            vfs.data().flush(inode);
+            data.flush(inode);
         } catch (FsException e) {
             failure = e;
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             FileHandle open = handles.file(handle);
             if (failure != null) {
                 if (open != null) {
@@ -285,7 +301,7 @@ final class FileOperations {
             }
             OwnedFile file = state.ownedOrNull();
             if (file != null) {
-                vfs.data().tellAllocatedDelta(inode, file::addAllocated);
+                data.tellAllocatedDelta(inode, file::addAllocated);
             }
             boolean newExtent = file != null && file.hasUnsentExtent();
             if (dataOnly ? newExtent : state.hasUnsent()) {
@@ -295,6 +311,6 @@ final class FileOperations {
             }
         }
         // The file's names may depend on commands that are newer than the file.
-        vfs.names().force();
+        writer.force();
     }
 }

@@ -12,9 +12,12 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.LookWalk;
+import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.cache.MetadataCache.Place;
 import org.keelfs.client.cache.Walk;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 
@@ -28,7 +31,10 @@ final class FilesAhead {
     /** Larger files are worth a round trip of their own. */
     private static final long FILE_BYTES_MAX = 64 << 10;
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
@@ -59,8 +65,17 @@ final class FilesAhead {
      * @param workers starts a virtual thread for each task; tasks may wait
      */
     FilesAhead(
-            VfsContext vfs, InodeReader reader, DirectoryOperations directories, Executor workers) {
-        this.vfs = vfs;
+            Leases leases,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            InodeReader reader,
+            DirectoryOperations directories,
+            Executor workers) {
+        this.leases = leases;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.reader = reader;
         this.directories = directories;
         this.workers = workers;
@@ -70,9 +85,8 @@ final class FilesAhead {
     private record Located(InodeId parent, CachedDirectory directory, long position) {}
 
     private @Nullable Located located(InodeId inode) {
-        Place place = vfs.cache().placeOf(inode);
-        CachedDirectory directory =
-                place == null ? null : vfs.cache().directoryIfPresent(place.parent());
+        Place place = cache.placeOf(inode);
+        CachedDirectory directory = place == null ? null : cache.directoryIfPresent(place.parent());
         if (place == null || directory == null) {
             return null;
         }
@@ -89,7 +103,7 @@ final class FilesAhead {
             return;
         }
         Walk walk = file.directory.walk();
-        if (opens.goesOn(call) && !vfs.leases().isContended(file.parent)) {
+        if (opens.goesOn(call) && !leases.isContended(file.parent)) {
             walk.onArrived(file.position);
         }
         int files = walk.onOpened(file.position);
@@ -117,8 +131,8 @@ final class FilesAhead {
             return;
         }
         LookWalk walk = file.directory.writes();
-        if (!vfs.leases().holds(inode, LeaseMode.WRITE)) {
-            if (changes.goesOn(call) && !vfs.leases().isContended(file.parent)) {
+        if (!leases.holds(inode, LeaseMode.WRITE)) {
+            if (changes.goesOn(call) && !leases.isContended(file.parent)) {
                 walk.onArrived(file.position);
             }
             lease(call, inode, file, walk, LeaseMode.WRITE);
@@ -133,8 +147,7 @@ final class FilesAhead {
             call.beforeWait();
             try {
                 long last = directories.loadBehind(file.parent, file.position - 1, files, mode);
-                walk.onAsked(
-                        last, vfs.leases().covers(inode, mode) && reader.cached(inode) != null);
+                walk.onAsked(last, leases.covers(inode, mode) && reader.cached(inode) != null);
             } catch (FsException e) {
                 // Another mount may have removed the directory. The file can outlive it.
                 if (e.errno() != Errno.ESTALE) {
@@ -163,7 +176,7 @@ final class FilesAhead {
     }
 
     private List<Child> following(InodeId directory, long position, int files) {
-        CachedDirectory cached = vfs.cache().directoryIfPresent(directory);
+        CachedDirectory cached = cache.directoryIfPresent(directory);
         return cached == null ? List.of() : cached.following(position, files);
     }
 
@@ -178,7 +191,7 @@ final class FilesAhead {
                 sizes.put(file.inode(), known.attributes().size());
             }
         }
-        var _ = vfs.data().fetchAhead(sizes).whenComplete((_, _) -> uses.forEach(LeaseUse::close));
+        var _ = data.fetchAhead(sizes).whenComplete((_, _) -> uses.forEach(LeaseUse::close));
     }
 
     private boolean isWanted(CachedInode file) {
@@ -190,8 +203,6 @@ final class FilesAhead {
 
     /** Null for a file that a program uses now: it does not need this help. */
     private @Nullable LeaseUse use(InodeId inode) {
-        return vfs.files().ifPresent(inode) == null
-                ? vfs.leases().tryUse(inode, LeaseMode.READ, false)
-                : null;
+        return states.ifPresent(inode) == null ? leases.tryUse(inode, LeaseMode.READ, false) : null;
     }
 }

@@ -10,8 +10,12 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -27,24 +31,39 @@ import org.keelfs.wire.proto.MetadataProto.Xattr;
 final class InodeReader {
     private static final int SUID_SGID = 06000;
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
 
-    InodeReader(VfsContext vfs, NamespaceClient namespace, KernelNames kernelNames) {
-        this.vfs = vfs;
+    InodeReader(
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            NamespaceClient namespace,
+            KernelNames kernelNames) {
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.namespace = namespace;
         this.kernelNames = kernelNames;
     }
 
     /** Uses a lease with at least this mode. */
     LeaseUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         boolean writers = state != null && state.handles.isOpenForWriting();
         // While a file is open for writing, its pages are filled only under WRITE (DESIGN,
         // "Leases").
         LeaseMode mode = writers ? LeaseMode.WRITE : least;
-        LeaseUse use = vfs.leases().tryUse(inode, mode, kernelIo);
+        LeaseUse use = leases.tryUse(inode, mode, kernelIo);
         if (use != null) {
             return use;
         }
@@ -54,7 +73,7 @@ final class InodeReader {
 
     /** Uses a lease, and gets it from the server when needed. Waits. */
     LeaseUse use(InodeId inode, LeaseMode needed, boolean kernelIo) {
-        return vfs.leases().use(inode, needed, kernelIo, this::onAcquired);
+        return leases.use(inode, needed, kernelIo, this::onAcquired);
     }
 
     /**
@@ -62,19 +81,19 @@ final class InodeReader {
      * asked here: its answer could wait for a recall, and the recall waits for this caller.
      */
     Attributes underLease(Call call, InodeId inode) {
-        CachedInode known = vfs.cache().inode(inode);
+        CachedInode known = cache.inode(inode);
         return known != null ? overlay(known.attributes()) : attributes(call, inode);
     }
 
     /** The cached inode while a lease covers it, else null. */
     @Nullable CachedInode cached(InodeId inode) {
-        return vfs.leases().covers(inode, LeaseMode.READ) ? vfs.cache().inode(inode) : null;
+        return leases.covers(inode, LeaseMode.READ) ? cache.inode(inode) : null;
     }
 
     /** The inode of ".." while a lease covers the directory, else null. */
     @Nullable InodeId knownParent(InodeId directory) {
-        boolean covered = vfs.leases().covers(directory, LeaseMode.READ);
-        CachedDirectory cached = covered ? vfs.cache().directoryIfPresent(directory) : null;
+        boolean covered = leases.covers(directory, LeaseMode.READ);
+        CachedDirectory cached = covered ? cache.directoryIfPresent(directory) : null;
         return cached == null ? null : cached.parent();
     }
 
@@ -97,7 +116,7 @@ final class InodeReader {
     }
 
     private @Nullable OwnedFile ownedOrNull(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         return state == null ? null : state.ownedOrNull();
     }
 
@@ -106,8 +125,8 @@ final class InodeReader {
      * the kernel ignores attributes that arrive after the invalidation (docs/decisions/0024).
      */
     private @Nullable Attributes underRecalledLease(InodeId inode) {
-        try (LeaseUse use = vfs.leases().tryLook(inode, LeaseMode.READ)) {
-            CachedInode known = use == null ? null : vfs.cache().inode(inode);
+        try (LeaseUse use = leases.tryLook(inode, LeaseMode.READ)) {
+            CachedInode known = use == null ? null : cache.inode(inode);
             return known == null ? null : overlay(known.attributes());
         }
     }
@@ -120,7 +139,7 @@ final class InodeReader {
         try {
             return fetch(call, inode).attributes();
         } catch (FsException e) {
-            Attributes removed = e.errno() == Errno.ESTALE ? vfs.cache().removed(inode) : null;
+            Attributes removed = e.errno() == Errno.ESTALE ? cache.removed(inode) : null;
             if (removed == null) {
                 throw e;
             }
@@ -130,10 +149,8 @@ final class InodeReader {
 
     /** The server's attributes with the changes that the server does not know yet. */
     Attributes overlay(Attributes known) {
-        FileState state = vfs.files().ifPresent(known.inode());
-        return state == null
-                ? known
-                : state.overlay(known, vfs.data().untoldSectors(known.inode()));
+        FileState state = states.ifPresent(known.inode());
+        return state == null ? known : state.overlay(known, data.untoldSectors(known.inode()));
     }
 
     /**
@@ -148,10 +165,10 @@ final class InodeReader {
             boolean mayLoseBits = (attributes.mode() & SUID_SGID) != 0;
             boolean named = attributes.linkCount() > 0;
             boolean mayKeep = named && !mayLoseBits && !isBeingWritten(inode);
-            long validNs = mayKeep ? vfs.leases().kernelMayKeepNs(inode) : 0;
+            long validNs = mayKeep ? leases.kernelMayKeepNs(inode) : 0;
             return validNs > 0 && isNewest(attributes) ? validNs : 0;
         }
-        return kernelNames.areUsable(inode) ? vfs.leases().coveredNs(inode) : 0;
+        return kernelNames.areUsable(inode) ? leases.coveredNs(inode) : 0;
     }
 
     /**
@@ -159,22 +176,22 @@ final class InodeReader {
      * their invalidation may be over already.
      */
     private boolean isNewest(Attributes attributes) {
-        CachedInode known = vfs.cache().inode(attributes.inode());
+        CachedInode known = cache.inode(attributes.inode());
         return known != null && known.attributes().version() == attributes.version();
     }
 
     private boolean isBeingWritten(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         return state != null
                 && (state.handles.isOpenForWriting()
-                        || vfs.data().isDirty(inode)
-                        || vfs.data().untoldSectors(inode) != 0);
+                        || data.isDirty(inode)
+                        || data.untoldSectors(inode) != 0);
     }
 
     Map<Name, byte[]> xattrs(Call call, InodeId inode) {
         CachedInode known = cached(inode);
         Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
-        if (xattrs == null && known == null && vfs.cache().removed(inode) != null) {
+        if (xattrs == null && known == null && cache.removed(inode) != null) {
             return Map.of();
         }
         if (xattrs == null) {
@@ -220,15 +237,15 @@ final class InodeReader {
     /** Caches an inode if this mount takes its lease. On the event loop. */
     void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
         if (!isUnaskedBesideWriters(grant)) {
-            vfs.leases().onGrant(grant, () -> keepSettled(grant, answer.get()));
+            leases.onGrant(grant, () -> keepSettled(grant, answer.get()));
         }
     }
 
     /** Does not cache an answer that may miss a change which the server has still to get. */
     private void keepSettled(LeaseGrant grant, CachedInode fetched) {
-        if (vfs.names().isPending(fetched.attributes().inode())) {
+        if (writer.isPending(fetched.attributes().inode())) {
             resume(grant, fetched.attributes());
-            if (vfs.cache().inode(fetched.attributes().inode()) != null) {
+            if (cache.inode(fetched.attributes().inode()) != null) {
                 own(grant, fetched.attributes());
             }
         } else {
@@ -243,11 +260,11 @@ final class InodeReader {
      */
     private boolean isUnaskedBesideWriters(LeaseGrant grant) {
         var inode = new InodeId(grant.getInode());
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         boolean read = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.READ;
         return state != null
                 && state.handles.isOpenForWriting()
-                && (read || !vfs.leases().holds(inode, LeaseMode.WRITE));
+                && (read || !leases.holds(inode, LeaseMode.WRITE));
     }
 
     /** A requested grant has come, with new attributes. On the event loop. */
@@ -265,7 +282,7 @@ final class InodeReader {
     void keep(LeaseGrant grant, CachedInode fetched) {
         Attributes attributes = fetched.attributes();
         resume(grant, attributes);
-        vfs.cache().learn(fetched);
+        cache.learn(fetched);
         own(grant, attributes);
     }
 
@@ -273,12 +290,12 @@ final class InodeReader {
     private void own(LeaseGrant grant, Attributes attributes) {
         boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
         if (write && attributes.isRegular()) {
-            vfs.files().onWriteGranted(attributes, grant.getTrimBound());
+            states.onWriteGranted(attributes, grant.getTrimBound());
         }
     }
 
     private void resume(LeaseGrant grant, Attributes attributes) {
-        vfs.data().resume(attributes.inode(), attributes.version(), grant.getCertainSince());
+        data.resume(attributes.inode(), attributes.version(), grant.getCertainSince());
     }
 
     static CachedInode decode(

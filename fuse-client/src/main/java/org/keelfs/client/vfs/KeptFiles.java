@@ -31,14 +31,14 @@ final class KeptFiles {
 
     private record Kept(InodeId inode, long untilNs) {}
 
-    private final VfsContext vfs;
+    private final FileStates states;
     private final Pins pins;
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
     private volatile long missedNs = System.nanoTime() - KEPT_NS;
 
-    KeptFiles(VfsContext vfs) {
-        this.vfs = vfs;
-        this.pins = new Pins(vfs);
+    KeptFiles(FileStates states, Pins pins) {
+        this.states = states;
+        this.pins = pins;
     }
 
     /** An open(2) came after the removal of its file. The kernel looks up the name once more. */
@@ -65,7 +65,7 @@ final class KeptFiles {
         while (!due.isEmpty()) {
             List<InodeId> unpinned = new ArrayList<>();
             for (InodeId inode : due) {
-                try (FileState state = vfs.files().locked(inode)) {
+                try (FileState state = states.locked(inode)) {
                     if (state.onRelease(false, false)) {
                         unpinned.add(inode);
                     }
@@ -90,7 +90,7 @@ final class KeptFiles {
     }
 
     private void keepPinned(InodeId inode) {
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             if (!state.handles.isGone()) {
                 state.handles.pinned(true);
                 keep(state);

@@ -7,7 +7,10 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.AwaitedUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
@@ -23,7 +26,11 @@ final class NameRemovals {
     private static final Name DOT = Name.of(".");
     private static final Name DOT_DOT = Name.of("..");
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final NamespaceOperations names;
     private final Pins pins;
     private final WriteBacks writeBacks;
@@ -32,15 +39,24 @@ final class NameRemovals {
     private final FilesAhead filesAhead;
 
     NameRemovals(
-            VfsContext vfs,
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            Pins pins,
             NamespaceOperations names,
             WriteBacks writeBacks,
             Adoption adoption,
             KeptFiles kept,
             FilesAhead filesAhead) {
-        this.vfs = vfs;
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.names = names;
-        this.pins = new Pins(vfs);
+        this.pins = pins;
         this.writeBacks = writeBacks;
         this.adoption = adoption;
         this.kept = kept;
@@ -51,7 +67,7 @@ final class NameRemovals {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
         IssuedCommand unlink =
-                vfs.command(call.caller(), new UnlinkCommand(parent, name, directory));
+                writer.issue(call.caller(), new UnlinkCommand(parent, name, directory));
         if (tryRemoveLocally(call, unlink, null, victim, parent, parent) != null) {
             return;
         }
@@ -59,7 +75,7 @@ final class NameRemovals {
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
-        try (DirectoryChange change = DirectoryChange.begin(vfs, parent, victim.inode())) {
+        try (DirectoryChange change = names.beginChange(parent, victim.inode())) {
             boolean lives = change.submit(commands).inode() != null;
             change.remove(name);
             onVictim(victim, lives, pinned);
@@ -77,18 +93,18 @@ final class NameRemovals {
             @Nullable Attributes victim,
             InodeId one,
             InodeId other) {
-        if (!vfs.names().isEnabled()) {
+        if (!writer.isEnabled()) {
             return null;
         }
         adoption.beforeChange(call, one, other);
         if (victim == null) {
-            return vfs.names().tryLocal(List.of(command), bytesFirst, new AwaitedUse());
+            return writer.tryLocal(List.of(command), bytesFirst, new AwaitedUse());
         }
-        if (victim.isRegular() && vfs.leases().covers(other, LeaseMode.WRITE)) {
+        if (victim.isRegular() && leases.covers(other, LeaseMode.WRITE)) {
             filesAhead.beforeChange(call, victim.inode());
         }
         CommandOutcome outcome;
-        try (FileState locked = vfs.files().locked(call, victim.inode())) {
+        try (FileState locked = states.locked(call, victim.inode())) {
             boolean mayBeLookedUp =
                     command.command() instanceof RenameCommand
                             || kept.hasMissed()
@@ -100,8 +116,10 @@ final class NameRemovals {
                 return null;
             }
             List<IssuedCommand> commands =
-                    pinsNow ? List.of(vfs.pin(victim.inode(), true), command) : List.of(command);
-            outcome = vfs.names().tryLocal(commands, bytesFirst, new AwaitedUse());
+                    pinsNow
+                            ? List.of(writer.issuePin(victim.inode(), true), command)
+                            : List.of(command);
+            outcome = writer.tryLocal(commands, bytesFirst, new AwaitedUse());
             if (outcome != null && pinsNow) {
                 locked.handles.pinned(true);
             }
@@ -123,7 +141,7 @@ final class NameRemovals {
         return victim != null
                 && victim.isRegular()
                 && victim.linkCount() == 1
-                && vfs.data().failure(victim.inode()) != Errno.ENOSPC;
+                && data.failure(victim.inode()) != Errno.ENOSPC;
     }
 
     /**
@@ -132,7 +150,7 @@ final class NameRemovals {
      * locked.
      */
     private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
-        boolean unsent = vfs.data().isDirty(victim.inode()) || state.hasUnsent();
+        boolean unsent = data.isDirty(victim.inode()) || state.hasUnsent();
         return unsent && !isMadeHere(state);
     }
 
@@ -143,9 +161,9 @@ final class NameRemovals {
 
     private void onRemovedLocally(Attributes victim, CommandOutcome outcome) {
         if (outcome.inode() == null) {
-            vfs.names().runWhenBytesUnneeded(victim.inode(), () -> pins.forgetGone(victim.inode()));
+            writer.runWhenBytesUnneeded(victim.inode(), () -> pins.forgetGone(victim.inode()));
             if (!victim.isRegular()) {
-                vfs.cache().sawRemoved(victim);
+                cache.sawRemoved(victim);
             }
         }
     }
@@ -164,10 +182,10 @@ final class NameRemovals {
      */
     private boolean pinIfOpen(
             @Nullable Attributes victim, boolean keeps, List<IssuedCommand> commands) {
-        if (victim == null || (!keeps && vfs.files().ifPresent(victim.inode()) == null)) {
+        if (victim == null || (!keeps && states.ifPresent(victim.inode()) == null)) {
             return false;
         }
-        try (FileState locked = vfs.files().locked(victim.inode())) {
+        try (FileState locked = states.locked(victim.inode())) {
             if (keeps) {
                 kept.keep(locked);
             }
@@ -175,7 +193,7 @@ final class NameRemovals {
                 return false;
             }
             locked.handles.pinned(true);
-            commands.add(vfs.pin(victim.inode(), true));
+            commands.add(writer.issuePin(victim.inode(), true));
             return true;
         }
     }
@@ -187,18 +205,18 @@ final class NameRemovals {
         if (!pinned && !isPinned(victim.inode())) {
             pins.forgetGone(victim.inode());
             if (!victim.isRegular()) {
-                vfs.cache().sawRemoved(victim);
+                cache.sawRemoved(victim);
             }
         } else {
-            vfs.cache().forgetInode(victim.inode());
+            cache.forgetInode(victim.inode());
         }
     }
 
     private boolean isPinned(InodeId inode) {
-        if (vfs.files().ifPresent(inode) == null) {
+        if (states.ifPresent(inode) == null) {
             return false;
         }
-        try (FileState locked = vfs.files().locked(inode)) {
+        try (FileState locked = states.locked(inode)) {
             return locked.handles.isPinned();
         }
     }
@@ -219,7 +237,7 @@ final class NameRemovals {
         boolean overwrites = victim != null && plain && source.isRegular();
         boolean replaces = (flags & RenameCommand.EXCHANGE) == 0;
         IssuedCommand rename =
-                vfs.command(
+                writer.issue(
                         call.caller(),
                         new RenameCommand(oldParent, oldName, newParent, newName, flags));
         boolean same = victim != null && victim.inode().equals(source.inode());
@@ -240,9 +258,9 @@ final class NameRemovals {
         commands.add(rename);
         List<InodeId> moved =
                 victim == null ? List.of(source.inode()) : List.of(source.inode(), victim.inode());
-        try (NamespaceWriter.Change _ = vfs.names().change(moved);
-                DirectoryChange from = DirectoryChange.begin(vfs, oldParent);
-                DirectoryChange to = DirectoryChange.begin(vfs, newParent)) {
+        try (NamespaceWriter.Change _ = writer.change(moved);
+                DirectoryChange from = names.beginChange(oldParent);
+                DirectoryChange to = names.beginChange(newParent)) {
             CommandOutcome done = to.submit(commands);
             from.settled();
             if (!replaces) {
@@ -276,16 +294,16 @@ final class NameRemovals {
      * the bytes and the size of the file (DESIGN, "Names").
      */
     private Ahead queueSize(Call call, InodeId inode) {
-        if (!vfs.names().isEnabled() || vfs.files().ifPresent(inode) == null) {
+        if (!writer.isEnabled() || states.ifPresent(inode) == null) {
             return Ahead.NOTHING;
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             if (state.isSending()) {
                 // This size does not leave through the queue, so the rename could overtake it.
                 call.beforeWait();
                 state.awaitSent();
             }
-            InodeId dirty = vfs.data().isDirty(inode) ? inode : null;
+            InodeId dirty = data.isDirty(inode) ? inode : null;
             boolean unsent = state.ownedOrNull() != null && state.hasUnsent();
             return new Ahead(!unsent || writeBacks.tryQueue(state, dirty), dirty);
         }
@@ -298,7 +316,7 @@ final class NameRemovals {
             @Nullable Attributes other,
             InodeId oldParent,
             boolean replaces) {
-        vfs.cache().sawAt(source.inode(), newParent, newName);
+        cache.sawAt(source.inode(), newParent, newName);
         learnParent(source, newParent);
         if (!replaces && other != null) {
             learnParent(other, oldParent);
@@ -307,7 +325,7 @@ final class NameRemovals {
 
     private void learnParent(Attributes moved, InodeId parent) {
         CachedDirectory cached =
-                moved.isDirectory() ? vfs.cache().directoryIfPresent(moved.inode()) : null;
+                moved.isDirectory() ? cache.directoryIfPresent(moved.inode()) : null;
         if (cached != null) {
             cached.learnParent(parent);
         }
@@ -326,11 +344,11 @@ final class NameRemovals {
 
     /** Sends bytes and size of a file before a rename over an existing name (DESIGN, "Names"). */
     private void settle(InodeId inode) {
-        if (vfs.data().isDirty(inode)) {
-            vfs.data().flush(inode);
+        if (data.isDirty(inode)) {
+            data.flush(inode);
         }
-        if (vfs.files().ifPresent(inode) != null) {
-            try (FileState state = vfs.files().locked(inode)) {
+        if (states.ifPresent(inode) != null) {
+            try (FileState state = states.locked(inode)) {
                 writeBacks.sendLocked(state);
             }
         }

@@ -8,9 +8,12 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -34,7 +37,10 @@ final class NamespaceOperations {
     private static final Name DOT_DOT = Name.of("..");
     private static final Name DEFAULT_ACL = Name.of("system.posix_acl_default");
 
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileStates states;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
     private final InodeReader reader;
@@ -43,14 +49,20 @@ final class NamespaceOperations {
     private final Adoption adoption;
 
     NamespaceOperations(
-            VfsContext vfs,
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileStates states,
             NamespaceClient namespace,
             KernelNames kernelNames,
             InodeReader reader,
             FilesAhead ahead,
             OpenOperations files,
             Adoption adoption) {
-        this.vfs = vfs;
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.states = states;
         this.namespace = namespace;
         this.kernelNames = kernelNames;
         this.reader = reader;
@@ -89,11 +101,11 @@ final class NamespaceOperations {
             return reader.attributes(call, child.inode());
         }
         call.beforeWait();
-        long disowned = vfs.files().disowned();
+        long disowned = states.disowned();
         Attributes found = ask(parent, name);
         Attributes seen = reader.overlay(found);
         // As in InodeReader.attributes, but the file was not known before.
-        return disowned == vfs.files().disowned() ? seen : reader.attributes(call, found.inode());
+        return disowned == states.disowned() ? seen : reader.attributes(call, found.inode());
     }
 
     /** Whether a lease covers the absence of this name. */
@@ -103,30 +115,29 @@ final class NamespaceOperations {
     }
 
     private @Nullable Child cachedChild(InodeId parent, Name name) {
-        if (!vfs.leases().covers(parent, LeaseMode.READ)) {
+        if (!leases.covers(parent, LeaseMode.READ)) {
             return null;
         }
-        CachedDirectory directory = vfs.cache().directoryIfPresent(parent);
+        CachedDirectory directory = cache.directoryIfPresent(parent);
         return directory == null ? null : directory.find(name);
     }
 
     /** Asks the server for a name, and caches what the grants allow. */
     private Attributes ask(InodeId parent, Name name) {
-        CachedDirectory directory = vfs.cache().directory(parent);
+        CachedDirectory directory = cache.directory(parent);
         long ticket = directory.ticket();
         LookupReply reply = namespace.lookup(parent, name, r -> learn(directory, ticket, name, r));
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()));
         }
         Attributes attributes = AttributesCodec.decode(reply.getInode());
-        vfs.cache().sawAt(attributes.inode(), parent, name);
+        cache.sawAt(attributes.inode(), parent, name);
         return attributes;
     }
 
     private void learn(CachedDirectory directory, long ticket, Name name, LookupReply reply) {
         if (reply.getErrno() == Errno.ENOENT.number()) {
-            vfs.leases()
-                    .onGrant(reply.getParentLease(), () -> directory.learnAbsence(ticket, name));
+            leases.onGrant(reply.getParentLease(), () -> directory.learnAbsence(ticket, name));
         }
         if (reply.getErrno() != 0) {
             return;
@@ -142,7 +153,7 @@ final class NamespaceOperations {
                         fetched.attributes().inode(),
                         fetched.attributes().type(),
                         reply.getPosition());
-        vfs.leases().onGrant(reply.getParentLease(), () -> directory.learn(ticket, name, child));
+        leases.onGrant(reply.getParentLease(), () -> directory.learn(ticket, name, child));
         reader.learn(reply.getLease(), () -> fetched);
     }
 
@@ -196,25 +207,25 @@ final class NamespaceOperations {
         checkLength(name);
         byte[] link = target == null ? InodeRow.NO_TARGET : target;
         IssuedCommand command =
-                vfs.command(
+                writer.issue(
                         call.caller(),
                         new CreateCommand(
                                 parent, name, mode, call.umask(), rdev, link, false, true, 0));
         adoption.beforeChange(call, parent, parent);
-        CommandOutcome local = vfs.names().tryLocal(List.of(command), null, use);
+        CommandOutcome local = writer.tryLocal(List.of(command), null, use);
         if (local != null) {
             return own(local.inodeOrThrow());
         }
         call.beforeWait();
         Map<Name, byte[]> xattrs = xattrsOfNew(parent);
-        try (DirectoryChange change = DirectoryChange.begin(vfs, parent)) {
+        try (DirectoryChange change = beginChange(parent)) {
             CommandOutcome done =
                     change.submit(
                             List.of(command),
                             reply ->
                                     learnCreated(reply.getResults(0), parent, xattrs, target, use));
             Attributes attributes = done.inodeOrThrow();
-            vfs.cache().sawAt(attributes.inode(), parent, name);
+            cache.sawAt(attributes.inode(), parent, name);
             change.put(
                     name, new Child(attributes.inode(), attributes.type(), done.entryPosition()));
             return attributes;
@@ -224,7 +235,7 @@ final class NamespaceOperations {
     /** No other mount knows the new inode, so this one has all of its state. */
     private Attributes own(Attributes made) {
         if (made.isRegular()) {
-            try (FileState state = vfs.files().locked(made.inode())) {
+            try (FileState state = states.locked(made.inode())) {
                 state.ownMade(made);
             }
         }
@@ -243,10 +254,10 @@ final class NamespaceOperations {
                     Attributes attributes = AttributesCodec.decode(result.getInode());
                     reader.keep(result.getLease(), new CachedInode(attributes, xattrs, target));
                     if (attributes.isDirectory()) {
-                        vfs.cache().learnNewDirectory(attributes.inode(), parent);
+                        cache.learnNewDirectory(attributes.inode(), parent);
                     }
                 };
-        vfs.leases().onGrant(result.getLease(), learn, LeaseMode.READ, use);
+        leases.onGrant(result.getLease(), learn, LeaseMode.READ, use);
     }
 
     /** Empty when the parent has no default ACL to inherit; null when that is not known. */
@@ -280,7 +291,7 @@ final class NamespaceOperations {
             if (use == null) {
                 return files.open(call, inode, flags);
             }
-            try (FileState state = vfs.files().locked(inode)) {
+            try (FileState state = states.locked(inode)) {
                 return files.addHandle(state, flags, false);
             }
         }
@@ -336,16 +347,15 @@ final class NamespaceOperations {
                         0);
         try (var use = new AwaitedUse()) {
             Attributes attributes =
-                    vfs.names()
-                            .submit(
-                                    List.of(vfs.command(call.caller(), create)),
+                    writer.submit(
+                                    List.of(writer.issue(call.caller(), create)),
                                     reply ->
                                             learnCreated(
                                                     reply.getResults(0), parent, null, null, use))
                             .getFirst()
                             .orThrow()
                             .inodeOrThrow();
-            try (FileState state = vfs.files().locked(attributes.inode())) {
+            try (FileState state = states.locked(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
                         new Entry(attributes, 0, 0), files.addHandle(state, flags, false));
@@ -355,18 +365,23 @@ final class NamespaceOperations {
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         checkLength(name);
-        IssuedCommand command = vfs.command(call.caller(), new LinkCommand(inode, parent, name));
+        IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
         adoption.beforeChange(call, parent, parent);
-        CommandOutcome local = vfs.names().tryLocal(command);
+        CommandOutcome local = writer.tryLocal(command);
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));
         }
         call.beforeWait();
-        try (DirectoryChange change = DirectoryChange.begin(vfs, parent, inode)) {
+        try (DirectoryChange change = beginChange(parent, inode)) {
             CommandOutcome done = change.submit(List.of(command));
             Attributes attributes = done.inodeOrThrow();
             change.put(name, new Child(inode, attributes.type(), done.entryPosition()));
             return entry(parent, name, reader.overlay(attributes));
         }
+    }
+
+    /** Begins a change that the server decides. */
+    DirectoryChange beginChange(InodeId directory, InodeId... others) {
+        return new DirectoryChange(leases, writer, cache, directory, others);
     }
 }

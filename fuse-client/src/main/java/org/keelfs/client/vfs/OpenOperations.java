@@ -3,7 +3,10 @@ package org.keelfs.client.vfs;
 import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
@@ -11,7 +14,10 @@ import org.keelfs.model.InodeId;
 
 /** open(2) and close(2) of files. */
 final class OpenOperations {
-    private final VfsContext vfs;
+    private final Leases leases;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final Handles handles;
     private final InodeReader reader;
     private final AttributeOperations attributeOperations;
@@ -22,7 +28,11 @@ final class OpenOperations {
     private final KeptFiles kept;
 
     OpenOperations(
-            VfsContext vfs,
+            Leases leases,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            Pins pins,
             Handles handles,
             InodeReader reader,
             AttributeOperations attributeOperations,
@@ -30,12 +40,15 @@ final class OpenOperations {
             FilesAhead ahead,
             LatestLookups latestLookups,
             KeptFiles kept) {
-        this.vfs = vfs;
+        this.leases = leases;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.handles = handles;
         this.reader = reader;
         this.attributeOperations = attributeOperations;
         this.accessTimes = accessTimes;
-        this.pins = new Pins(vfs);
+        this.pins = pins;
         this.ahead = ahead;
         this.latestLookups = latestLookups;
         this.kept = kept;
@@ -46,9 +59,9 @@ final class OpenOperations {
         if (attributes.linkCount() > 0 || !attributes.isRegular()) {
             return false;
         }
-        FileState state = vfs.files().ifPresent(attributes.inode());
+        FileState state = states.ifPresent(attributes.inode());
         boolean open = state != null && (state.handles.isOpen() || state.handles.isPinned());
-        return !open && vfs.cache().removed(attributes.inode()) == null;
+        return !open && cache.removed(attributes.inode()) == null;
     }
 
     Opened open(Call call, InodeId inode, int flags) {
@@ -62,20 +75,20 @@ final class OpenOperations {
         }
         if (writes
                 && (flags & (OpenFlags.APPEND | OpenFlags.TRUNCATE)) == 0
-                && (call.mayBlock() || vfs.leases().isContended(inode))) {
+                && (call.mayBlock() || leases.isContended(inode))) {
             attributeOperations.truncations.expect(call, inode);
         }
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
         try (LeaseUse _ = reader.use(call, inode, mode, false)) {
             while (true) {
-                boolean known = vfs.cache().inode(inode) != null;
+                boolean known = cache.inode(inode) != null;
                 Attributes attributes = reader.underLease(call, inode);
                 if (attributes.isDirectory()) {
                     throw new FsException(Errno.EISDIR);
                 }
                 InodeFlags.requireMayOpen(attributes, flags);
-                try (FileState state = vfs.files().locked(call, inode)) {
-                    if (known && vfs.cache().inode(inode) == null) {
+                try (FileState state = states.locked(call, inode)) {
+                    if (known && cache.inode(inode) == null) {
                         // The inode was removed before the state was locked.
                         continue;
                     }
@@ -98,7 +111,7 @@ final class OpenOperations {
             // Another mount has just replaced the file, and keeps it only for a moment.
             pins.pin(state);
         }
-        Opened opened = addHandle(state, flags, vfs.leases().isContended(state.inode));
+        Opened opened = addHandle(state, flags, leases.isContended(state.inode));
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
         if (reads) {
             ahead.onOpened(call, state.inode);
@@ -138,13 +151,13 @@ final class OpenOperations {
         if (open == null || !open.isWritable()) {
             return;
         }
-        try (FileState state = vfs.files().locked(call, inode)) {
+        try (FileState state = states.locked(call, inode)) {
             Errno error = state.errors.after(open.errorsSeen);
             if (error != null) {
                 throw state.lostWrite(error);
             }
         }
-        Errno failure = vfs.data().failure(inode);
+        Errno failure = data.failure(inode);
         if (failure != null) {
             throw new FsException(failure, inode + ": write-back fails, and is tried again");
         }
@@ -155,19 +168,19 @@ final class OpenOperations {
         if (open == null) {
             return;
         }
-        FileState free = vfs.files().tryLocked(inode);
+        FileState free = states.tryLocked(inode);
         if (free == null) {
             call.beforeWait();
         }
         boolean unpin;
         // No program waits for this call. A failure would leave the file open for ever.
-        try (FileState state = free != null ? free : vfs.files().locked(inode)) {
+        try (FileState state = free != null ? free : states.locked(inode)) {
             if (state.handles.isPinned()) {
                 call.beforeWait();
             }
             var _ = handles.removeFile(handle);
             if (state.pages.mayExist()) {
-                vfs.leases().onCachedHandleClosing(inode);
+                leases.onCachedHandleClosing(inode);
             }
             unpin = state.onRelease(open.isWritable(), open.cached);
         }

@@ -1,23 +1,31 @@
 package org.keelfs.client.vfs;
 
 import java.util.List;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
 
 /** Pins at the server. A pin keeps an open file alive after its last name is gone. */
-record Pins(VfsContext vfs) {
+record Pins(
+        Leases leases,
+        NamespaceWriter writer,
+        MetadataCache cache,
+        FileData data,
+        FileStates states) {
     /** Pins a file with a locked state. Waits for the server. ESTALE: the file is gone. */
     void pin(FileState state) {
-        var _ = vfs.names().submitOne(vfs.pin(state.inode, true));
+        var _ = writer.submitOne(writer.issuePin(state.inode, true));
         state.handles.pinned(true);
         state.handles.pinAcknowledged();
     }
 
     /** The last handles of these files are closed. A file without a name ends now. */
     void unpin(List<InodeId> inodes) {
-        var commands = inodes.stream().map(inode -> vfs.pin(inode, false)).toList();
-        try (NamespaceWriter.Change _ = vfs.names().change(inodes)) {
-            var outcomes = vfs.names().submit(commands);
+        var commands = inodes.stream().map(inode -> writer.issuePin(inode, false)).toList();
+        try (NamespaceWriter.Change _ = writer.change(inodes)) {
+            var outcomes = writer.submit(commands);
             for (int i = 0; i < inodes.size(); i++) {
                 if (outcomes.get(i).orThrow().inode() == null) {
                     forgetGone(inodes.get(i));
@@ -28,12 +36,12 @@ record Pins(VfsContext vfs) {
 
     /** The inode does not exist any more. Drops its bytes, its state and its lease. */
     void forgetGone(InodeId inode) {
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             state.handles.markGone();
             state.disown();
         }
-        boolean _ = vfs.data().abandon(inode);
-        vfs.cache().forget(inode);
-        vfs.leases().drop(inode);
+        boolean _ = data.abandon(inode);
+        cache.forget(inode);
+        leases.drop(inode);
     }
 }

@@ -7,7 +7,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.RecallTarget;
+import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.RegisterCodec;
@@ -29,13 +32,26 @@ final class Recalls implements RecallTarget {
 
     private static final long FIRST_GENERATION = 1;
 
-    private final VfsContext vfs;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
     private final Adoption adoption;
 
-    Recalls(VfsContext vfs, KernelNames kernelNames, WriteBacks writeBacks, Adoption adoption) {
-        this.vfs = vfs;
+    Recalls(
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            KernelNames kernelNames,
+            WriteBacks writeBacks,
+            Adoption adoption) {
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
         this.kernelNames = kernelNames;
         this.adoption = adoption;
         this.writeBacks = writeBacks;
@@ -44,27 +60,26 @@ final class Recalls implements RecallTarget {
     /** Under READ, programs could store into pages of a writable handle without a WRITE lease. */
     @Override
     public LeaseMode modeToKeep(InodeId inode, LeaseMode keep) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         return state != null && state.handles.isOpenForWriting() ? LeaseMode.NONE : keep;
     }
 
     @Override
     public boolean mayFillPages(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         return state != null && state.pages.mayExist();
     }
 
     @Override
     public boolean mayBeDirectory(InodeId inode) {
-        CachedInode known = vfs.cache().inode(inode);
+        CachedInode known = cache.inode(inode);
         return known == null || known.attributes().isDirectory();
     }
 
     @Override
     public void beforeReturns(Collection<InodeId> inodes) {
         var _ =
-                vfs.data()
-                        .flushTogether(inodes)
+                data.flushTogether(inodes)
                         .orTimeout(TOGETHER_MS, TimeUnit.MILLISECONDS)
                         .exceptionally(_ -> null)
                         .join();
@@ -76,21 +91,20 @@ final class Recalls implements RecallTarget {
      * no thread with that lock waits for the return of the lease.
      */
     private boolean isOwnedAndStored(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
-        return state != null && state.ownedOrNull() != null && !vfs.data().isDirty(inode);
+        FileState state = states.ifPresent(inode);
+        return state != null && state.ownedOrNull() != null && !data.isDirty(inode);
     }
 
     @Override
     public void beforeReturn(
             InodeId inode, LeaseMode held, LeaseMode keep, ReturnLeaseRequest.Builder request) {
         boolean doubt = false;
-        if (held == LeaseMode.WRITE && vfs.files().ifPresent(inode) != null) {
+        if (held == LeaseMode.WRITE && states.ifPresent(inode) != null) {
             doubt = !flush(inode);
         }
         if (held == LeaseMode.WRITE) {
-            doubt |= vfs.data().isInDoubt(inode);
-            vfs.data()
-                    .handOver(inode)
+            doubt |= data.isInDoubt(inode);
+            data.handOver(inode)
                     .forEach(whole -> request.addHandOvers(RegisterCodec.encode(whole)));
             request.setInDoubt(doubt);
         }
@@ -99,10 +113,10 @@ final class Recalls implements RecallTarget {
             kernelNames.takeBack(inode);
             pinIfOpen(inode);
         }
-        vfs.names().awaitDecided(inode);
-        CachedInode last = vfs.cache().inode(inode);
+        writer.awaitDecided(inode);
+        CachedInode last = cache.inode(inode);
         if (last != null && held != LeaseMode.NONE && !doubt) {
-            vfs.data().settle(inode, request.getGeneration(), last.attributes().version());
+            data.settle(inode, request.getGeneration(), last.attributes().version());
         }
         adoption.onReturned(inode, held);
         boolean trimmed = disown(inode, held);
@@ -117,7 +131,7 @@ final class Recalls implements RecallTarget {
      * @return whether the nodes are known to hold nothing behind the size
      */
     private boolean disown(InodeId inode, LeaseMode held) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state == null) {
             return false;
         }
@@ -125,9 +139,9 @@ final class Recalls implements RecallTarget {
             state.dropAccess();
             return false;
         }
-        try (FileState locked = vfs.files().locked(inode)) {
+        try (FileState locked = states.locked(inode)) {
             OwnedFile file = locked.ownedOrNull();
-            vfs.files().disown(locked);
+            states.disown(locked);
             return file != null && file.trimBound() == 0;
         }
     }
@@ -137,26 +151,26 @@ final class Recalls implements RecallTarget {
      * under the lease.
      */
     private void empty(InodeId inode, LeaseMode keep) {
-        if (!vfs.data().park(inode)) {
+        if (!data.park(inode)) {
             abandon(inode, Errno.EIO, "their lease is gone");
         }
         if (keep == LeaseMode.NONE) {
-            vfs.cache().forget(inode);
+            cache.forget(inode);
         }
     }
 
     /** No other mount can have written in between, so the bytes in memory are still good. */
     @Override
     public void onReadKept(InodeId inode) {
-        CachedInode known = vfs.cache().inode(inode);
+        CachedInode known = cache.inode(inode);
         if (known != null) {
-            vfs.data().resume(inode, known.attributes().version(), FIRST_GENERATION);
+            data.resume(inode, known.attributes().version(), FIRST_GENERATION);
         }
     }
 
     @Override
     public void forget(InodeId inode) {
-        vfs.cache().forget(inode);
+        cache.forget(inode);
         kernelNames.takeBack(inode);
     }
 
@@ -167,7 +181,7 @@ final class Recalls implements RecallTarget {
     private boolean flush(InodeId inode) {
         boolean well = true;
         try {
-            vfs.data().flush(inode);
+            data.flush(inode);
         } catch (FsException e) {
             if (!isRefusal(e)) {
                 throw e;
@@ -175,14 +189,14 @@ final class Recalls implements RecallTarget {
             abandon(inode, e.errno(), e.getMessage());
             well = false;
         }
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             writeBacks.sendLocked(state);
         } catch (FsException e) {
             if (!isRefusal(e)) {
                 throw e;
             }
             LOG.error("{}: its size is lost with the lease: {}", inode, e.getMessage());
-            vfs.files().onError(inode, e.errno());
+            states.onError(inode, e.errno());
         }
         return well;
     }
@@ -194,12 +208,12 @@ final class Recalls implements RecallTarget {
 
     /** Drops all bytes of an inode. fsync(2) reports when some were not written. */
     private void abandon(InodeId inode, Errno errno, @Nullable String why) {
-        if (vfs.data().isDirty(inode)) {
+        if (data.isDirty(inode)) {
             LOG.error("{}: bytes that were not yet written are lost: {}", inode, why);
             // First the error: an fsync(2) in between must find the bytes or the error.
-            vfs.files().onError(inode, errno);
+            states.onError(inode, errno);
         }
-        boolean _ = vfs.data().abandon(inode);
+        boolean _ = data.abandon(inode);
     }
 
     /**
@@ -207,23 +221,23 @@ final class Recalls implements RecallTarget {
      * name.
      */
     private void pinIfOpen(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state == null || !state.handles.pinIfOpen()) {
             return;
         }
-        var _ = vfs.names().submit(List.of(vfs.pin(inode, true)));
+        var _ = writer.submit(List.of(writer.issuePin(inode, true)));
         state.handles.pinAcknowledged();
     }
 
     @Override
     public void onLost(InodeId inode) {
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state != null) {
             // From now on a writer notices the loss, and drops the bytes that it still adds.
             state.lose();
         }
         abandon(inode, Errno.EIO, "their lease is lost");
-        vfs.cache().forget(inode);
+        cache.forget(inode);
         kernelNames.takeBack(inode);
     }
 }

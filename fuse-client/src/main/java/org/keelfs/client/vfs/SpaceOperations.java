@@ -1,36 +1,71 @@
 package org.keelfs.client.vfs;
 
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
-/** Space and holes of files: fallocate(2), and lseek(2) with SEEK_DATA or SEEK_HOLE. */
+/** Space and holes: statfs(2), fallocate(2), and lseek(2) with SEEK_DATA or SEEK_HOLE. */
 final class SpaceOperations {
-    private final VfsContext vfs;
+    /**
+     * statfs(2) is answered from memory for this long: df and shells ask often, and the answer
+     * changes slowly.
+     */
+    private static final long STATFS_VALID_NS = 1_000_000_000L;
+
+    private static final int BLOCK_BYTES = 4096;
+
+    private final FileData data;
+    private final FileStates states;
+    private final Clock clock;
     private final NamespaceClient namespace;
     private final KernelCache kernel;
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
+    private volatile long statfsAtNs;
+    private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
     SpaceOperations(
-            VfsContext vfs,
+            FileData data,
+            FileStates states,
+            Clock clock,
             NamespaceClient namespace,
             KernelCache kernel,
             InodeReader reader,
             FileOperations files,
             WriteBacks writeBacks) {
-        this.vfs = vfs;
+        this.data = data;
+        this.states = states;
+        this.clock = clock;
         this.namespace = namespace;
         this.kernel = kernel;
         this.reader = reader;
         this.files = files;
         this.writeBacks = writeBacks;
+    }
+
+    FileSystemStatistics statfs(Call call) {
+        if (statfsAtNs == 0 || System.nanoTime() - statfsAtNs > STATFS_VALID_NS) {
+            call.beforeWait();
+            statfs = namespace.statfs();
+            statfsAtNs = System.nanoTime();
+        }
+        StatfsReply s = statfs;
+        return new FileSystemStatistics(
+                s.getTotalBytes() / BLOCK_BYTES,
+                s.getFreeBytes() / BLOCK_BYTES,
+                s.getInodes(),
+                s.getInodesFree(),
+                Name.BYTES_MAX);
     }
 
     void fallocate(Call call, InodeId inode, int mode, long offset, long length) {
@@ -40,12 +75,12 @@ final class SpaceOperations {
         boolean zeroes = (mode & (OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_ZERO_RANGE)) != 0;
         try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, false)) {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
-            try (FileState state = vfs.files().locked(call, inode)) {
+            try (FileState state = states.locked(call, inode)) {
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 fallocateLocked(inode, file, zeroes, keepSize, offset, end);
                 files.checkStillOwned(state, file);
-                file.onWrite(keepSize ? 0 : end, vfs.clock().wallNs(), call.mustKillSuidGid());
+                file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
             }
         }
         writeBacks.note(inode);
@@ -82,7 +117,7 @@ final class SpaceOperations {
             long end) {
         long size = file.size();
         if (zeroes && offset < size) {
-            vfs.data().punch(inode, offset, Math.min(end, size));
+            data.punch(inode, offset, Math.min(end, size));
         }
         if (!keepSize && end > size) {
             if (file.trimBound() > size) {
@@ -105,7 +140,7 @@ final class SpaceOperations {
         if (whence != OpenFlags.SEEK_DATA && whence != OpenFlags.SEEK_HOLE) {
             throw new FsException(Errno.EINVAL);
         }
-        FileState state = vfs.files().ifPresent(inode);
+        FileState state = states.ifPresent(inode);
         if (state != null && state.mayBeStoredInto()) {
             kernel.invalidateData(inode, 0, 0); // The kernel first sends what programs stored.
         }
@@ -114,12 +149,12 @@ final class SpaceOperations {
             if (offset < 0 || offset >= size) {
                 throw new FsException(Errno.ENXIO);
             }
-            boolean data = whence == OpenFlags.SEEK_DATA;
-            long found = vfs.data().seek(inode, offset, size, data);
+            boolean wantsData = whence == OpenFlags.SEEK_DATA;
+            long found = data.seek(inode, offset, size, wantsData);
             if (found >= 0) {
                 return Math.min(found, size);
             }
-            if (data) {
+            if (wantsData) {
                 throw new FsException(Errno.ENXIO);
             }
             return size;

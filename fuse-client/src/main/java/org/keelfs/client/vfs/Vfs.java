@@ -1,10 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -24,7 +21,6 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.RenameCommand;
-import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,17 +32,13 @@ import org.slf4j.LoggerFactory;
 public final class Vfs implements FileSystem {
     private static final Logger LOG = LoggerFactory.getLogger(Vfs.class);
 
-    /**
-     * statfs(2) is answered from memory for this long: df and shells ask often, and the answer
-     * changes slowly.
-     */
-    private static final long STATFS_VALID_NS = 1_000_000_000L;
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
 
-    private static final int BLOCK_BYTES = 4096;
-
-    private final VfsContext vfs;
-    private final NamespaceClient namespace;
-    private final Handles handles;
+    private final Handles handles = new Handles();
     private final KernelNames kernelNames;
     private final LatestLookups latestLookups = new LatestLookups();
     private final KernelCache kernel;
@@ -65,14 +57,12 @@ public final class Vfs implements FileSystem {
     private final FilesAhead ahead;
     private final XattrOperations xattrs;
     private final LockOperations locks;
-    private final WriteBacks writeBacks;
+    private final WriteBacks sizes;
     private final AccessTimes accessTimes;
     private final Recalls recalls;
     private final LeaseReturns leaseReturns;
     private final CommandSender sender;
     private final Executor notifier;
-    private volatile long statfsAtNs;
-    private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
     /**
      * @param session open
@@ -93,33 +83,68 @@ public final class Vfs implements FileSystem {
         this.notifier = notifier;
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
-        this.namespace = new NamespaceClient(session, writer::drain);
-        this.handles = new Handles();
+        var namespace = new NamespaceClient(session, writer::drain);
         this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
-        var states = new FileStates(leases.operationTimeoutMs());
-        this.vfs = new VfsContext(leases, writer, cache, data, states, clock);
+        this.states = new FileStates(leases.operationTimeoutMs());
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
         int chunkBytes = session.volume().getChunkBytes();
-        this.reader = new InodeReader(vfs, namespace, kernelNames);
-        this.writeBacks = new WriteBacks(vfs);
-        this.accessTimes = new AccessTimes(vfs, accessRule, handles, reader, writeBacks);
-        this.attributes = new AttributeOperations(vfs, reader, writeBacks, chunkBytes);
+        this.reader = new InodeReader(leases, writer, cache, data, states, namespace, kernelNames);
+        var pins = new Pins(leases, writer, cache, data, states);
+        this.sizes = new WriteBacks(writer, data, states, pins);
+        this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
+        this.attributes =
+                new AttributeOperations(
+                        leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
-        this.directories = new DirectoryOperations(vfs, namespace, handles, kernelNames, reader);
-        this.kept = new KeptFiles(vfs);
-        this.ahead = new FilesAhead(vfs, reader, directories, session::execute);
+        this.directories =
+                new DirectoryOperations(
+                        leases, cache, states, namespace, handles, kernelNames, reader);
+        this.kept = new KeptFiles(states, pins);
+        this.ahead =
+                new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
         this.opens =
                 new OpenOperations(
-                        vfs, handles, reader, attributes, accessTimes, ahead, latestLookups, kept);
-        this.files = new FileOperations(vfs, handles, kernel, reader, writeBacks, locks);
-        this.space = new SpaceOperations(vfs, namespace, kernel, reader, files, writeBacks);
-        this.copies = new CopyOperations(vfs, reader, files, writeBacks, chunkBytes);
-        this.adoption = new Adoption(vfs, directories);
+                        leases,
+                        cache,
+                        data,
+                        states,
+                        pins,
+                        handles,
+                        reader,
+                        attributes,
+                        accessTimes,
+                        ahead,
+                        latestLookups,
+                        kept);
+        this.files =
+                new FileOperations(
+                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
+        this.space =
+                new SpaceOperations(data, states, clock, namespace, kernel, reader, files, sizes);
+        this.copies =
+                new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
+        this.adoption = new Adoption(leases, writer, directories);
         this.names =
                 new NamespaceOperations(
-                        vfs, namespace, kernelNames, reader, ahead, opens, adoption);
-        this.removals = new NameRemovals(vfs, names, writeBacks, adoption, kept, ahead);
-        this.xattrs = new XattrOperations(vfs, reader);
-        this.recalls = new Recalls(vfs, kernelNames, writeBacks, adoption);
+                        leases,
+                        writer,
+                        cache,
+                        states,
+                        namespace,
+                        kernelNames,
+                        reader,
+                        ahead,
+                        opens,
+                        adoption);
+        this.removals =
+                new NameRemovals(
+                        leases, writer, cache, data, states, pins, names, sizes, adoption, kept,
+                        ahead);
+        this.xattrs = new XattrOperations(writer, cache, reader);
+        this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, adoption);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(
@@ -144,67 +169,15 @@ public final class Vfs implements FileSystem {
         kernelNames.sweep();
         try {
             kept.closeDue();
-            writeBacks.sendSettled();
+            sizes.sendSettled();
         } catch (FsException e) {
             LOG.debug("Sizes wait for the metadata server: {}", e.getMessage());
         }
     }
 
-    /** Makes the kernel send what programs have stored into mapped pages. */
-    public void takeStores() {
-        for (FileState state : vfs.files().all()) {
-            if (state.mayBeStoredInto()) {
-                kernel.invalidateData(state.inode, 0, 0);
-            }
-        }
-    }
-
-    /** Makes everything durable. Tries all files, and then throws the first failure. */
-    public void flushAll() {
-        List<FsException> failures = new ArrayList<>();
-        for (InodeId inode : vfs.data().dirtyInodes()) {
-            flush(inode, () -> vfs.data().flush(inode), failures);
-        }
-        List<InodeId> owned = vfs.files().all().stream().map(state -> state.inode).toList();
-        writeBacks.sendFlushed(owned);
-        for (FileState left : vfs.files().all()) {
-            // Another thread has locked the file or is sending its changes, or the server was away.
-            if (left.hasUnsentChange()) {
-                flush(left.inode, () -> writeBacks.send(left.inode), failures);
-            }
-        }
-        vfs.names().force();
-        if (!failures.isEmpty()) {
-            throw failures.getFirst();
-        }
-    }
-
-    private static void flush(InodeId inode, Runnable step, List<FsException> failures) {
-        try {
-            step.run();
-        } catch (FsException e) {
-            LOG.error("{}: not flushed: {}", inode, e.getMessage());
-            failures.add(e);
-        }
-    }
-
-    /**
-     * Inodes with bytes that the nodes do not have yet, or changes that the server does not have.
-     */
-    public List<InodeId> unsaved() {
-        Set<InodeId> unsaved = new LinkedHashSet<>(vfs.data().dirtyInodes());
-        unsaved.addAll(vfs.names().unsent());
-        for (FileState state : vfs.files().all()) {
-            if (state.hasUnsentChange()) {
-                unsaved.add(state.inode);
-            }
-        }
-        return List.copyOf(unsaved);
-    }
-
-    /** A file for messages: its last known path, or its number. */
-    public String describe(InodeId inode) {
-        return vfs.cache().describe(inode);
+    /** Saves all changes when the mount ends. */
+    public FinalFlush finalFlush() {
+        return new FinalFlush(writer, cache, data, states, sizes, kernel);
     }
 
     /**
@@ -212,19 +185,19 @@ public final class Vfs implements FileSystem {
      * waits: the user of a file may be waiting for the server, which answers only the next session.
      */
     public void onSessionLost() {
-        List<InodeId> held = vfs.leases().onSessionLost();
-        vfs.names().onSessionLost().forEach(vfs.files()::onLost);
+        List<InodeId> held = leases.onSessionLost();
+        writer.onSessionLost().forEach(states::onLost);
         for (InodeId inode : held) {
             recalls.onLost(inode);
             notifier.execute(() -> kernel.invalidateData(inode, 0, 0));
         }
-        vfs.files().all().forEach(state -> state.handles.onSessionLost());
-        vfs.cache().clear();
+        states.all().forEach(state -> state.handles.onSessionLost());
+        cache.clear();
     }
 
     /** The machine was suspended. The kernel must ask again before it shows cached state. */
     public void onSuspended() {
-        for (InodeId inode : vfs.leases().held()) {
+        for (InodeId inode : leases.held()) {
             notifier.execute(() -> kernel.invalidateAttributes(inode));
             kernelNames.takeBack(inode);
         }
@@ -287,7 +260,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void forget(InodeId inode, long lookups) {
-        vfs.leases().onForgotten(in(inode));
+        leases.onForgotten(in(inode));
     }
 
     @Override
@@ -396,18 +369,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public FileSystemStatistics statfs(Call call, InodeId inode) {
-        if (statfsAtNs == 0 || System.nanoTime() - statfsAtNs > STATFS_VALID_NS) {
-            call.beforeWait();
-            statfs = namespace.statfs();
-            statfsAtNs = System.nanoTime();
-        }
-        StatfsReply s = statfs;
-        return new FileSystemStatistics(
-                s.getTotalBytes() / BLOCK_BYTES,
-                s.getFreeBytes() / BLOCK_BYTES,
-                s.getInodes(),
-                s.getInodesFree(),
-                Name.BYTES_MAX);
+        return space.statfs(call);
     }
 
     // ---- files ----
@@ -468,7 +430,7 @@ public final class Vfs implements FileSystem {
         long at =
                 files.write(
                         call, in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
-        writeBacks.note(inode);
+        sizes.note(inode);
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);
         }
@@ -483,7 +445,7 @@ public final class Vfs implements FileSystem {
      * programs that set O_APPEND after open(2).
      */
     private void onMovedAppend(Call call, InodeId inode, long handle) {
-        FileState state = vfs.files().ifPresent(in(inode));
+        FileState state = states.ifPresent(in(inode));
         if (state == null || !state.pages.mayExist()) {
             return;
         }

@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.Caller;
@@ -28,7 +29,10 @@ final class WriteBacks {
     /** Commands of one submit; the server takes up to 1,024. */
     private static final int BATCH_MAX = 512;
 
-    private final VfsContext vfs;
+    private final NamespaceWriter writer;
+    private final FileData data;
+    private final FileStates states;
+    private final Pins pins;
 
     /**
      * Only each fifth call of {@link #sendSettled} sends access times. So a file that is read all
@@ -42,8 +46,11 @@ final class WriteBacks {
             ConcurrentHashMap.newKeySet();
     private final AtomicInteger calls = new AtomicInteger();
 
-    WriteBacks(VfsContext vfs) {
-        this.vfs = vfs;
+    WriteBacks(NamespaceWriter writer, FileData data, FileStates states, Pins pins) {
+        this.pins = pins;
+        this.writer = writer;
+        this.data = data;
+        this.states = states;
     }
 
     /** Changes of this inode must be sent in the background. */
@@ -60,9 +67,9 @@ final class WriteBacks {
     void sendFlushed(Collection<InodeId> flushed) {
         List<InodeId> inodes = new ArrayList<>();
         for (InodeId inode : flushed) {
-            try (FileState state = vfs.files().locked(inode)) {
+            try (FileState state = states.locked(inode)) {
                 // Count these under the lock. Otherwise an fsync(2) in between misses them.
-                vfs.data().tellAllocatedDelta(inode, state::addAllocated);
+                data.tellAllocatedDelta(inode, state::addAllocated);
                 if (state.ownedOrNull() != null) {
                     inodes.add(inode);
                 }
@@ -77,11 +84,11 @@ final class WriteBacks {
      */
     private void dropGone() {
         for (InodeId inode : unsent) {
-            FileState state = vfs.files().ifPresent(inode);
+            FileState state = states.ifPresent(inode);
             boolean open = state != null && state.handles.isOpen();
-            if (!open && vfs.data().failure(inode) == Errno.ESTALE) {
+            if (!open && data.failure(inode) == Errno.ESTALE) {
                 unsent.remove(inode);
-                new Pins(vfs).forgetGone(inode);
+                pins.forgetGone(inode);
             }
         }
     }
@@ -92,13 +99,12 @@ final class WriteBacks {
      */
     void sendSettled() {
         dropGone();
-        sendFlushed(vfs.data().takeFlushed());
+        sendFlushed(data.takeFlushed());
         if (calls.incrementAndGet() % ACCESS_CALLS == 0) {
             unsent.addAll(accessed);
             accessed.removeAll(unsent);
         }
-        List<InodeId> settled =
-                unsent.stream().filter(inode -> !vfs.data().isDirty(inode)).toList();
+        List<InodeId> settled = unsent.stream().filter(inode -> !data.isDirty(inode)).toList();
         send(settled);
     }
 
@@ -116,7 +122,7 @@ final class WriteBacks {
         List<IssuedCommand> commands = new ArrayList<>();
         for (InodeId inode : inodes) {
             unsent.remove(inode);
-            try (FileState state = vfs.files().tryLocked(inode)) {
+            try (FileState state = states.tryLocked(inode)) {
                 if (state == null) {
                     unsent.add(inode);
                 } else if (state.hasUnsent() && !state.isSending() && !tryQueue(state, null)) {
@@ -145,7 +151,7 @@ final class WriteBacks {
         List<IssuedCommand> commands = List.of(command(state.inode, taken));
         boolean sent = false;
         try {
-            sent = vfs.names().tryLocal(commands, bytesFirst, new AwaitedUse()) != null;
+            sent = writer.tryLocal(commands, bytesFirst, new AwaitedUse()) != null;
         } catch (FsException e) {
             LOG.debug("{}: its size is refused here: {}", state.inode, e.getMessage());
         }
@@ -157,8 +163,8 @@ final class WriteBacks {
     }
 
     private void submit(List<InodeId> sent, List<Unsent> values, List<IssuedCommand> commands) {
-        try (NamespaceWriter.Change _ = vfs.names().change(sent)) {
-            List<CommandOutcome> outcomes = vfs.names().submit(commands);
+        try (NamespaceWriter.Change _ = writer.change(sent)) {
+            List<CommandOutcome> outcomes = writer.submit(commands);
             for (int i = 0; i < sent.size(); i++) {
                 finish(sent.get(i), values.get(i), outcomes.get(i).errno());
             }
@@ -171,7 +177,7 @@ final class WriteBacks {
     }
 
     private void finish(InodeId inode, Unsent value, @Nullable Errno refused) {
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             if (refused != null
                     && refused != Errno.ESTALE
                     && state.ownedOrNull() != null
@@ -184,7 +190,7 @@ final class WriteBacks {
     }
 
     private void putBack(InodeId inode, Unsent value) {
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             if (state.ownedOrNull() != null) {
                 state.putBack(value);
                 unsent.add(inode);
@@ -197,7 +203,7 @@ final class WriteBacks {
 
     /** The command that sends these changes. */
     IssuedCommand command(InodeId inode, Unsent value) {
-        return vfs.command(
+        return writer.issue(
                 Caller.ROOT,
                 new WriteBackCommand(
                         inode,
@@ -211,7 +217,7 @@ final class WriteBacks {
 
     /** Sends the changes of one file, and waits for the answer. */
     void send(InodeId inode) {
-        try (FileState state = vfs.files().locked(inode)) {
+        try (FileState state = states.locked(inode)) {
             sendLocked(state);
         }
     }
@@ -220,7 +226,7 @@ final class WriteBacks {
     void sendLocked(FileState state) {
         state.awaitSent();
         if (state.ownedOrNull() != null) {
-            vfs.data().tellAllocatedDelta(state.inode, state::addAllocated);
+            data.tellAllocatedDelta(state.inode, state::addAllocated);
         }
         if (state.ownedOrNull() == null || !state.hasUnsent()) {
             return;
@@ -228,7 +234,7 @@ final class WriteBacks {
         if (tryQueue(state, null)) {
             return;
         }
-        try (NamespaceWriter.Change _ = vfs.names().change(List.of(state.inode))) {
+        try (NamespaceWriter.Change _ = writer.change(List.of(state.inode))) {
             submitLocked(state);
         }
     }
@@ -245,7 +251,7 @@ final class WriteBacks {
     private void tell(FileState state, Unsent taken) {
         CommandOutcome outcome;
         try {
-            outcome = vfs.names().submit(List.of(command(state.inode, taken))).getFirst();
+            outcome = writer.submit(List.of(command(state.inode, taken))).getFirst();
         } catch (FsException e) {
             state.putBack(taken);
             throw e;

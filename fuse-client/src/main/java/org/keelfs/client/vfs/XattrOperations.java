@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Map;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.LinuxCapability;
@@ -19,11 +20,13 @@ final class XattrOperations {
     /** XATTR_SIZE_MAX of limits.h. */
     private static final int VALUE_BYTES_MAX = 65_536;
 
-    private final VfsContext vfs;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
     private final InodeReader reader;
 
-    XattrOperations(VfsContext vfs, InodeReader reader) {
-        this.vfs = vfs;
+    XattrOperations(NamespaceWriter writer, MetadataCache cache, InodeReader reader) {
+        this.writer = writer;
+        this.cache = cache;
         this.reader = reader;
     }
 
@@ -62,14 +65,14 @@ final class XattrOperations {
 
     /** The server's answer has no xattrs, so the inode is read again when needed. */
     private void change(Call call, InodeId inode, NamespaceCommand<?> change) {
-        IssuedCommand command = vfs.command(call.caller(), change);
-        if (vfs.names().tryLocal(command) != null) {
+        IssuedCommand command = writer.issue(call.caller(), change);
+        if (writer.tryLocal(command) != null) {
             return;
         }
         call.beforeWait();
-        try (NamespaceWriter.Change _ = vfs.names().change(List.of(inode))) {
-            var _ = vfs.names().submitOne(command);
-            vfs.cache().forgetInode(inode);
+        try (NamespaceWriter.Change _ = writer.change(List.of(inode))) {
+            var _ = writer.submitOne(command);
+            cache.forgetInode(inode);
         }
     }
 }

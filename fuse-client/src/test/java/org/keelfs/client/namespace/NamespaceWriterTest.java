@@ -19,6 +19,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedInode;
@@ -89,7 +90,7 @@ class NamespaceWriterTest {
     @BeforeEach
     void open() {
         session.open();
-        writer = new NamespaceWriter(session, leases, cache, true, TIMEOUT_MS);
+        writer = new NamespaceWriter(session, leases, cache, Clock.SYSTEM, true, TIMEOUT_MS);
         var returns = new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept());
         mount.threads.execute(
                 new CommandSender(

@@ -160,9 +160,9 @@ class InterruptedChangeTest {
         Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
         InodeId file = made.entry().attributes().inode();
         vfs.write(CALL, file, 0, 0, ByteBuffer.allocate(10), 0, false, false);
-        assertEquals(List.of(file), vfs.unsaved());
-        vfs.flushAll();
-        assertEquals(List.of(), vfs.unsaved());
+        assertEquals(List.of(file), vfs.finalFlush().unsaved());
+        vfs.finalFlush().flushAll();
+        assertEquals(List.of(), vfs.finalFlush().unsaved());
     }
 
     /** The server drops the pins of a session that it evicts, but the program goes on. */
@@ -222,7 +222,7 @@ class InterruptedChangeTest {
         var touch = new AttributeChange(null, null, null, null, null, 1L, null, 0, false);
         kill(() -> vfs.setAttributes(CALL, file, touch));
 
-        vfs.flushAll();
+        vfs.finalFlush().flushAll();
         assertEquals(0, vfs.getAttributes(CALL, file).attributes().mode() & SETUID);
     }
 
@@ -232,7 +232,7 @@ class InterruptedChangeTest {
         Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
         InodeId file = made.entry().attributes().inode();
         vfs.write(CALL, file, 0, 0, ByteBuffer.allocate(10), 0, false, false);
-        vfs.flushAll();
+        vfs.finalFlush().flushAll();
         pausing.isBusy = true;
         var toZero = new AttributeChange(null, null, null, 0L, null, null, null, 0, false);
         Thread program =
@@ -255,7 +255,7 @@ class InterruptedChangeTest {
         Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.WRITE_ONLY);
         InodeId file = made.entry().attributes().inode();
         vfs.write(CALL, file, 0, 0, ByteBuffer.allocate(10), 0, false, false);
-        vfs.flushAll();
+        vfs.finalFlush().flushAll();
         pausing.pauses = true;
         var toZero = new AttributeChange(null, null, null, 0L, null, null, null, 0, false);
         var answer = new CompletableFuture<Errno>();

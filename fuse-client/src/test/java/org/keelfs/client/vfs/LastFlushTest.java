@@ -34,7 +34,7 @@ class LastFlushTest {
                             OneMount.CALL, InodeId.ROOT, Name.of("f"), 0644, OpenFlags.EXCLUSIVE);
             InodeId file = made.entry().attributes().inode();
             mount.vfs.write(OneMount.CALL, file, 0, 0, ByteBuffer.allocate(9000), 0, false, false);
-            mount.vfs.flushAll();
+            mount.vfs.finalFlush().flushAll();
         }
         long told =
                 server.applied().stream()

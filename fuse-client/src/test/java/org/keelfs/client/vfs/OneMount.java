@@ -36,7 +36,8 @@ final class OneMount implements AutoCloseable {
                         session,
                         leases,
                         new FileLocks(session, server.threads, 1, TIMEOUT_MS),
-                        new NamespaceWriter(session, leases, cache, false, TIMEOUT_MS),
+                        new NamespaceWriter(
+                                session, leases, cache, Clock.SYSTEM, false, TIMEOUT_MS),
                         cache,
                         data,
                         Clock.SYSTEM,

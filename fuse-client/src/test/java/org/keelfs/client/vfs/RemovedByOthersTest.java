@@ -177,7 +177,7 @@ class RemovedByOthersTest {
             other.vfs.release(CALL, file, handle, 0, false);
             other.vfs.sendSettled();
             assertTrue(dropped.get(), "closed");
-            assertEquals(List.of(), other.vfs.unsaved());
+            assertEquals(List.of(), other.vfs.finalFlush().unsaved());
         }
     }
 }

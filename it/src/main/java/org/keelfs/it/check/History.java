@@ -11,51 +11,51 @@ import org.keelfs.it.history.RegisterModel;
 
 /** The calls of all clients with their answers. Logical times never tie. Confined to one thread. */
 public final class History {
-    private final TreeMap<Integer, List<Operation>> bySector = new TreeMap<>();
+    private final TreeMap<Integer, List<SectorAccess>> bySector = new TreeMap<>();
     private final TreeMap<Long, Long> openedAt = new TreeMap<>();
     private long clock;
 
     /** A client begins a write of this value (0: trim or truncation). */
-    public Operation invokeWrite(int client, int sector, long value) {
-        return add(new Operation(client, sector, true, value, ++clock));
+    public SectorAccess invokeWrite(int client, int sector, long value) {
+        return add(new SectorAccess(client, sector, true, value, ++clock));
     }
 
     /** A client begins a read. */
-    public Operation invokeRead(int client, int sector) {
-        return add(new Operation(client, sector, false, 0, ++clock));
+    public SectorAccess invokeRead(int client, int sector) {
+        return add(new SectorAccess(client, sector, false, 0, ++clock));
     }
 
-    private Operation add(Operation operation) {
+    private SectorAccess add(SectorAccess operation) {
         bySector.computeIfAbsent(operation.sector, _ -> new ArrayList<>()).add(operation);
         return operation;
     }
 
     /** The write's bytes are sent in this epoch. */
-    public void sent(Operation operation, long epoch) {
+    public void sent(SectorAccess operation, long epoch) {
         operation.epoch = epoch;
     }
 
     /** The write is answered. */
-    public void done(Operation write) {
-        end(write, Operation.Status.DONE);
+    public void done(SectorAccess write) {
+        end(write, SectorAccess.Status.DONE);
     }
 
     /** The read is answered with this value. */
-    public void done(Operation read, long value) {
+    public void done(SectorAccess read, long value) {
         read.value = value;
-        end(read, Operation.Status.DONE);
+        end(read, SectorAccess.Status.DONE);
     }
 
     /**
      * Answered with an error that leaves the outcome open. A write that was never sent had no
      * effect.
      */
-    public void unknown(Operation operation) {
+    public void unknown(SectorAccess operation) {
         boolean open = operation.write && operation.epoch > 0;
-        end(operation, open ? Operation.Status.UNKNOWN : Operation.Status.VOID);
+        end(operation, open ? SectorAccess.Status.UNKNOWN : SectorAccess.Status.VOID);
     }
 
-    private void end(Operation operation, Operation.Status status) {
+    private void end(SectorAccess operation, SectorAccess.Status status) {
         if (operation.endedAt == Long.MAX_VALUE) {
             operation.status = status;
             operation.endedAt = ++clock;
@@ -84,26 +84,26 @@ public final class History {
     /**
      * Drops operations without effect, and writes of unknown outcome whose value no client read.
      */
-    private static List<Operation> relevant(List<Operation> all) {
+    private static List<SectorAccess> relevant(List<SectorAccess> all) {
         var read = new HashSet<Long>();
-        for (Operation operation : all) {
-            if (!operation.write && operation.status == Operation.Status.DONE) {
+        for (SectorAccess operation : all) {
+            if (!operation.write && operation.status == SectorAccess.Status.DONE) {
                 read.add(operation.value);
             }
         }
         return all.stream()
                 .filter(
                         o ->
-                                o.status == Operation.Status.DONE
-                                        || (o.status == Operation.Status.UNKNOWN
+                                o.status == SectorAccess.Status.DONE
+                                        || (o.status == SectorAccess.Status.UNKNOWN
                                                 && o.write
                                                 && o.epoch > 0
                                                 && read.contains(o.value)))
                 .toList();
     }
 
-    private RecordedCall call(Operation operation) {
-        boolean done = operation.status == Operation.Status.DONE;
+    private RecordedCall call(SectorAccess operation) {
+        boolean done = operation.status == SectorAccess.Status.DONE;
         String value = Long.toString(operation.value);
         return new RecordedCall(
                 1,
@@ -118,7 +118,7 @@ public final class History {
                 0);
     }
 
-    private long latestEffect(Operation operation) {
+    private long latestEffect(SectorAccess operation) {
         var next = openedAt.higherEntry(operation.epoch);
         return next == null ? RecordedCall.NEVER : Math.max(next.getValue(), operation.invokedAt);
     }
@@ -134,8 +134,8 @@ public final class History {
     public int answered() {
         int count = 0;
         for (var operations : bySector.values()) {
-            for (Operation operation : operations) {
-                count += operation.status == Operation.Status.DONE ? 1 : 0;
+            for (SectorAccess operation : operations) {
+                count += operation.status == SectorAccess.Status.DONE ? 1 : 0;
             }
         }
         return count;

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.it.check.Operation;
+import org.keelfs.it.check.SectorAccess;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.NodeId;
@@ -361,7 +361,7 @@ final class SimClient {
             return;
         }
         operation.ended = true;
-        for (Operation entry : operation.entries) {
+        for (SectorAccess entry : operation.entries) {
             cluster.history.unknown(entry);
         }
         cluster.trace("client %d ends %s: %s", index, operation, operation.entries);

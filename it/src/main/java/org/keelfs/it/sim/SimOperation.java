@@ -2,7 +2,7 @@ package org.keelfs.it.sim;
 
 import java.util.ArrayList;
 import java.util.List;
-import org.keelfs.it.check.Operation;
+import org.keelfs.it.check.SectorAccess;
 import org.keelfs.model.SectorRun;
 
 /** One call of a workload: over a run, with one entry in the history for each sector. */
@@ -29,7 +29,7 @@ final class SimOperation {
     final Kind kind;
     final SectorRun run;
     final long value;
-    final List<Operation> entries = new ArrayList<>();
+    final List<SectorAccess> entries = new ArrayList<>();
     int attempts;
 
     /** Lease under which its bytes last went out; 0 before. */

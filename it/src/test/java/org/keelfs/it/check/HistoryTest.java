@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class HistoryTest {
     private final History history = new History();
 
-    private Operation write(long value, long epoch) {
+    private SectorAccess write(long value, long epoch) {
         var write = history.invokeWrite(0, 0, value);
         history.sent(write, epoch);
         return write;

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.check.History;
-import org.keelfs.it.check.Operation;
+import org.keelfs.it.check.SectorAccess;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.DirectIo;
@@ -155,7 +155,7 @@ final class SharedFileTest {
 
     private void write(int client, int register, Path file, FileChannel direct) throws IOException {
         long value = values.incrementAndGet();
-        Operation operation;
+        SectorAccess operation;
         synchronized (history) {
             operation = history.invokeWrite(client, register, value);
             history.sent(operation, 1);
@@ -185,7 +185,7 @@ final class SharedFileTest {
     }
 
     private void read(int client, int register, Path file, FileChannel direct) throws IOException {
-        Operation operation;
+        SectorAccess operation;
         synchronized (history) {
             operation = history.invokeRead(client, register);
         }

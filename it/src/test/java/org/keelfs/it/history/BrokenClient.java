@@ -60,8 +60,8 @@ record BrokenClient(String name, String source, String original, String broken, 
             new BrokenClient(
                     "a recall that forgets what was written",
                     RECALLS,
-                    "vfs.data().flush(inode);",
-                    "boolean _ = vfs.data().abandon(inode);",
+                    "data.flush(inode);",
+                    "boolean _ = data.abandon(inode);",
                     MAPPED);
 
     /** Others get what programs of this mount hold. */

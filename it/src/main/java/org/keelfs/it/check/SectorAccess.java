@@ -4,7 +4,7 @@ package org.keelfs.it.check;
  * One operation on one sector, as a client saw it. Values are numbers. 0 means zeros: never
  * written, trimmed or truncated.
  */
-public final class Operation {
+public final class SectorAccess {
     /** How the operation ended. */
     public enum Status {
         /** Answered. */
@@ -26,10 +26,10 @@ public final class Operation {
     long endedAt = Long.MAX_VALUE;
     Status status = Status.UNKNOWN;
 
-    /** Operation epoch of a write's last attempt; 0 before it was first sent. */
+    /** SectorAccess epoch of a write's last attempt; 0 before it was first sent. */
     long epoch;
 
-    Operation(int client, int sector, boolean write, long value, long invokedAt) {
+    SectorAccess(int client, int sector, boolean write, long value, long invokedAt) {
         this.client = client;
         this.sector = sector;
         this.write = write;
