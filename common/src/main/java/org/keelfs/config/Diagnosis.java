@@ -15,7 +15,7 @@ import java.util.zip.ZipOutputStream;
 
 /** Packs the state of this process for a bug report. Stateless. */
 public final class Diagnosis {
-    /** Ten thousand threads have more. */
+    /** The stacks of ten thousand threads exceed this limit. */
     private static final int THREADS_BYTES_MAX = 8 << 20;
 
     private Diagnosis() {}

@@ -17,8 +17,8 @@ final class AesGcm {
     static final int TAG_BITS = 8 * TAG_BYTES;
 
     /**
-     * That of BoringSSL, which is fast from the first sector on. The one of the JDK needs C2, and
-     * is ten times slower until C2 has compiled it. It is used where BoringSSL cannot be loaded.
+     * BoringSSL's AES-GCM, which is fast from the first sector on. The JDK's is ten times slower
+     * until C2 has compiled it. Null if BoringSSL cannot be loaded: the JDK's is used then.
      */
     private static final @Nullable Provider NATIVE =
             Conscrypt.isAvailable() ? Conscrypt.newProvider() : null;

@@ -7,7 +7,7 @@ import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
 
 /**
- * What a session is told about a chunk that it wants.
+ * The answer to a session's request for one chunk.
  *
  * @param refusal why there is no answer; null where there is one
  * @param chunk the chunk in the epoch that the session may use; null where there is none, which

@@ -79,9 +79,9 @@ public sealed interface ChunkChange {
     /**
      * A fresh epoch. Refused for a writer while the chunk is frozen.
      *
-     * @param inode the file by way of which it was asked for; a writer's alone
+     * @param inode the file of the request; a writer's chunk belongs to this file alone
      * @param index its place there
-     * @param expectedEpoch the epoch that ends; with another one somebody was faster
+     * @param expectedEpoch the epoch that ends; the change is refused if the chunk has another one
      * @param writer holder of WRITE, or 0 for the readers
      */
     record Draw(
@@ -108,9 +108,9 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * The next writer goes on in the epoch that the last one left whole (R2).
+     * The next writer goes on in the epoch of the last writer, which left all replicas whole (R2).
      *
-     * @param inode the file by way of which it was asked for; the writer's alone
+     * @param inode the file of the request; the chunk belongs to this file alone
      * @param index its place there
      */
     record TakeOver(ChunkId chunk, InodeId inode, long index, long epoch, long writer)
@@ -151,8 +151,8 @@ public sealed interface ChunkChange {
     }
 
     /**
-     * A writer returned its lease, and the nodes hold nothing behind the size. So the next one has
-     * nothing to erase before it extends the file. Changes no chunk.
+     * A writer returned its lease, and the nodes hold nothing behind the size. So the next writer
+     * has nothing to erase before it extends the file. Changes no chunk.
      *
      * <p>Only if the last chunk was handed over: the next writer then draws an epoch, which raises
      * the bound again before any byte is stored. The same writer could go on in its own epoch.

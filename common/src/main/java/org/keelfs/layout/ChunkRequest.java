@@ -10,8 +10,8 @@ import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
 
 /**
- * A session's request for some chunks, on its way to its answers. The layout table owns it; a
- * driver adds whom to answer.
+ * A session's request for some chunks, and the answers so far. The layout table owns the request. A
+ * driver adds the caller that gets the answers.
  */
 public class ChunkRequest {
     final SessionId session;

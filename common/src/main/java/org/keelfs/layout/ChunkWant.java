@@ -30,7 +30,7 @@ public record ChunkWant(
         READ,
         /** To write. */
         CHANGE,
-        /** To be cloned: nobody may write in the epoch. */
+        /** To clone. The epoch must have no writer. */
         FREEZE
     }
 }

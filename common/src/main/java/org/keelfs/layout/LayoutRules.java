@@ -10,22 +10,20 @@ import org.keelfs.register.WholeChunk;
 
 /** When an epoch goes on and when a fresh one is drawn (rules R2 and R3). Pure. */
 public class LayoutRules {
-    /* An epoch is either one writer's or the readers'. That of a writer names the session (lastWriter): nobody
-     * else was ever given it, so going on in it is safe exactly as long as that session still knows what its
-     * replicas missed. It does when it has held the lease without a gap since the epoch was drawn, or says that it
-     * does (known_epoch). That of readers (lastWriter 0) holds no write at all: every reader may share it for as
-     * long as no writer has drawn another, however many leases came and went, also over a restart.
+    /* An epoch belongs to one writer or to the readers. A writer's epoch names its session
+     * (lastWriter). The session may go on in the epoch while it knows which runs the replicas
+     * missed. It knows this if it has held the lease since the epoch was drawn, or if it says so
+     * (known_epoch). An epoch of readers (lastWriter 0) takes no writes. All readers share it until
+     * a writer comes, also across leases and restarts.
      *
-     * So a new writer draws a fresh epoch at its first layout request, unless it takes over the epoch of a writer that
-     * left everything at every replica. A reader draws one when it meets a writer's epoch, which is one that the writer
-     * did not hand over. The epoch of an evicted writer is no other session's, so it never goes on.
-     * One that names {@link ChunkRow#SHARED} is nobody's any more.
-     */
+     * So a new writer draws a fresh epoch at its first layout request, unless the last writer left
+     * all replicas whole. A reader draws a fresh epoch if the writer did not hand its epoch over.
+     * No session goes on in the epoch of an evicted writer, or in one that names {@link
+     * ChunkRow#SHARED}. */
 
-    /* A frozen chunk, which several files have, is never written: its epochs are readers' whatever lease the asker
-     * holds. Who is going to write gets a copy. One that is about to be cloned is given a reader's epoch in the same
-     * way, before it is frozen.
-     */
+    /* A frozen chunk belongs to several files and is never written. Its epochs belong to the
+     * readers, whatever lease a session holds. A writer gets a copy. A chunk that is about to be
+     * cloned also gets an epoch of readers, before it is frozen. */
 
     /** For {@link #LayoutRules}: a seal takes some round trips. */
     public static final long SEAL_TIMEOUT_NS = 10_000_000_000L;
@@ -43,8 +41,8 @@ public class LayoutRules {
     /**
      * One request for one chunk.
      *
-     * @param session who asks
-     * @param lease what the session holds of the file
+     * @param session the session that asks
+     * @param lease the session's lease on the file
      * @param before what the last writer handed over, or null
      * @param lastEviction last epoch that was drawn before the last eviction of a session
      */
@@ -129,9 +127,9 @@ public class LayoutRules {
             return LayoutDecision.FRESH;
         }
         if (sealing.sealer().equals(ask.session())) {
-            // Without its state it would start over in the same epoch, with another T.
+            // A sealer that lost its state would seal the same epoch with other contents (R3).
             boolean goesOn = ask.want().knownEpoch() == row.epoch();
-            return goesOn ? LayoutDecision.SEAL_ON : LayoutDecision.FRESH;
+            return goesOn ? LayoutDecision.CONTINUE_SEAL : LayoutDecision.FRESH;
         }
         boolean lost = !sealerLives || nowNs - sealing.sinceNs() >= sealTimeoutNs;
         return lost ? LayoutDecision.FRESH : LayoutDecision.WAIT;

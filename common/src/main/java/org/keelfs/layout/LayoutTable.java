@@ -81,13 +81,13 @@ public final class LayoutTable<R extends ChunkRequest> {
         ReplicaSet place(int replicas, long epoch);
     }
 
-    /** What becomes of a request now. */
+    /** The driver's next step for a request. */
     public enum Next {
         /** All answers are there. */
         ANSWER,
         /** Record its changes, then call {@link #onRecorded}. */
         RECORD,
-        /** Some later input returns it. */
+        /** The request waits. A later call of the table returns it. */
         WAIT
     }
 
@@ -168,7 +168,8 @@ public final class LayoutTable<R extends ChunkRequest> {
         boolean writes = ask.isWriter() && !LayoutRules.asReader(row, ask);
         long writer = writes ? request.session.value() : 0;
         return switch (decision) {
-            case GO_ON, SEAL_ON -> ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
+            case GO_ON, CONTINUE_SEAL ->
+                    ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
             case FRESH -> later(request, i, draw(want, row, writer));
             case TAKE_OVER -> later(request, i, takeOver(want, row, writer));
             case COPY -> later(request, i, copy(want, row, writer));
@@ -241,8 +242,8 @@ public final class LayoutTable<R extends ChunkRequest> {
     /**
      * The changes of a request are in the log.
      *
-     * @param rows what came of each, in the order of {@link ChunkRequest#changes}; nothing where
-     *     the change came too late
+     * @param rows the result of each change, in the order of {@link ChunkRequest#changes}; empty
+     *     where the change came too late
      * @return requests to be decided now, this one first
      */
     public List<R> onRecorded(R request, List<Optional<ChunkRow>> rows, long nowNs) {

@@ -6,12 +6,13 @@ import org.keelfs.model.SessionId;
 import org.keelfs.register.Hint;
 
 /**
- * The one sealer of a chunk in an epoch (rule R3). Soft: after a restart the epoch does not go on.
+ * The one sealer of a chunk in an epoch (rule R3). Kept in memory only: after a restart the chunk
+ * gets a fresh epoch.
  *
  * @param epoch the epoch
- * @param sealer who seals
- * @param inode by way of which file: a frozen chunk has several
- * @param sinceNs when it was told to
+ * @param sealer the session that seals
+ * @param inode the file of the sealer's request; a frozen chunk is in several files
+ * @param sinceNs when the session was told to seal
  * @param hint handed over by the writer before (R4), or null
  */
 public record Sealing(

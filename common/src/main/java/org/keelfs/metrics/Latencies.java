@@ -76,7 +76,7 @@ public final class Latencies {
     }
 
     /**
-     * The duration that this share of all was not longer than, nanoseconds. 0 without durations.
+     * A quantile of the durations, nanoseconds. 0 without durations.
      *
      * @param share from 0 to 1, such as 0.99
      */

@@ -9,7 +9,7 @@ import java.util.List;
  */
 public record ReplicaSet(List<NodeId> nodes) {
     public ReplicaSet {
-        // Nearly all come from a table, in order.
+        // Nearly all sets come from a table, and are sorted already.
         nodes = isAscending(nodes) ? List.copyOf(nodes) : nodes.stream().sorted().toList();
         if (nodes.isEmpty() || !isAscending(nodes)) {
             throw new IllegalArgumentException("bad replica set: " + nodes);

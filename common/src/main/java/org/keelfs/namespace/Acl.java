@@ -53,7 +53,7 @@ final class Acl {
             return null;
         }
         if (value.length < HEADER_BYTES || (value.length - HEADER_BYTES) % ENTRY_BYTES != 0) {
-            throw new FsException(Errno.EINVAL, "an access control list has another length");
+            throw new FsException(Errno.EINVAL, "an access control list has an invalid length");
         }
         ByteBuffer in = ByteBuffer.wrap(value).order(ByteOrder.LITTLE_ENDIAN);
         if (in.getInt() != XATTR_VERSION) {

@@ -52,7 +52,7 @@ public final class Chunks {
         }
     }
 
-    /** A copy is OPEN or gone, and does not need the chunk any more that it began with. */
+    /** A copy is OPEN or deleted, so it no longer needs its origin. */
     static void releaseOrigin(NamespaceTables tables, ChunkId origin) {
         ChunkRow row = chunkOrThrow(tables, origin);
         // A program of an older version may have made the copy, and did not count it.

@@ -33,7 +33,7 @@ public sealed interface RowRepair {
     }
 
     /**
-     * Sets what follows from other rows.
+     * Sets the fields of an inode that follow from other rows.
      *
      * @param version of the inode that was checked
      * @param links number of its links
@@ -163,7 +163,7 @@ public sealed interface RowRepair {
             }
             if (count > 1 && !row.isFrozen()) {
                 if (!row.isFreezable()) {
-                    return false; // A writer has it. The readers' next epoch ends that.
+                    return false; // The chunk can be frozen only in an epoch of readers.
                 }
                 row = row.frozen();
             }
@@ -173,8 +173,8 @@ public sealed interface RowRepair {
     }
 
     /**
-     * Sets the number of copies that still need a chunk. While a copy counts that is not there, the
-     * chunk cannot leave its nodes. While one is missing, the chunk leaves too early.
+     * Sets the number of copies that still need a chunk. If the number is too high, the chunk
+     * cannot leave its nodes. If it is too low, the chunk leaves too early.
      *
      * @param references of the chunk that was checked: each copy that begins or ends changes them
      * @param found the number that was checked

@@ -21,7 +21,7 @@ public abstract class AskingRound<O> implements Round<O> {
         this.requests = new RequestTable(times);
     }
 
-    /** What is waited for. */
+    /** The requests that wait for an answer. */
     protected final RequestTable requests() {
         return requests;
     }
@@ -48,7 +48,7 @@ public abstract class AskingRound<O> implements Round<O> {
     /**
      * The outcome at the deadline.
      *
-     * @param silent who was waited for
+     * @param silent the nodes that did not answer
      */
     protected abstract O timedOut(List<NodeId> silent);
 
@@ -57,7 +57,7 @@ public abstract class AskingRound<O> implements Round<O> {
         return null;
     }
 
-    /** Time passed. These nodes let an attempt pass, and were asked again. */
+    /** These nodes did not answer within one attempt, and were asked again. */
     protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<O> out) {}
 
     @Override

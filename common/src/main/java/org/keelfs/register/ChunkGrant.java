@@ -15,9 +15,9 @@ public record ChunkGrant(
         ChunkId chunk, long epoch, ReplicaSet set, SectorRun whole, Mode mode, SessionId session) {
     /** What the lease on the file allows. */
     public enum Mode {
-        /** Read; nobody writes in this epoch. */
+        /** Read. The epoch has no writer. */
         READ,
-        /** Read and write; nobody else does either in this epoch. */
+        /** Read and write. No other session uses the epoch. */
         WRITE,
         /** Read and write by the rounds of R8, as others may. */
         SHARED

@@ -10,19 +10,19 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant.Mode;
 
 /**
- * What one session knows of one chunk in one epoch in which the chunk is OPEN (R1: there is no
- * session before): which replicas are sealed, which runs each missed, which writes are not settled.
- * Confined to the lock or thread of its chunk; the rounds tell it what they learn.
+ * One session's knowledge of one OPEN chunk in one epoch (R1): which replicas are sealed, which
+ * runs each missed, which writes are not settled. The rounds update this object. Confined to the
+ * lock or thread of its chunk.
  */
 public class ChunkSession {
-    /* For every replica: the runs that were written in this epoch and that it has not acknowledged. A run enters when
-     * its write starts, so that silence, refusal and loss need no bookkeeping, and leaves at an OK to a WRITE of it, or
-     * when a catch-up is APPLIED: then the target misses what its source missed when its STAMPS were asked and what was
-     * written since (R5, R7). A newer write of a sector stands for the older ones: who has it has "that or newer".
+    /* Each replica has a list of the runs of this epoch that it has not acknowledged. A run enters
+     * the list when its write starts, so silence, refusal and loss need no bookkeeping. An OK to
+     * the WRITE removes the run. After a catch-up is APPLIED, the target misses the runs that its
+     * source missed at the time of the STAMPS, and all runs written since (R5, R7). A newer write
+     * of a sector replaces the older ones in the list.
      *
-     * A holder of WRITE must keep this object as long as its epoch: without it a read could come from a replica that
-     * missed a run. If it is lost, ask for a fresh epoch.
-     */
+     * A holder of WRITE must keep this object as long as its epoch: without it a read could come
+     * from a replica that missed a run. If it is lost, ask for a fresh epoch. */
 
     /**
      * Missed runs remembered for one replica. A run takes about 100 bytes; with more, a comparison
@@ -96,12 +96,12 @@ public class ChunkSession {
         }
     }
 
-    /** Of a chunk that was created for this session in this very epoch: it needs no seal (R11). */
+    /** For a chunk that was created for this session in this epoch. It needs no seal (R11). */
     public static ChunkSession created(ChunkGrant grant, CounterSource counters) {
         return new ChunkSession(grant, counters, MISSED_RUNS_MAX, true, grant.set().nodes(), null);
     }
 
-    /** Of a chunk that this session's own {@link SealRound} opened. */
+    /** For a chunk that this session's own {@link SealRound} opened. */
     public static ChunkSession opened(
             ChunkGrant grant, SealOutcome.Opened opened, CounterSource counters) {
         Invariant.check(opened.epoch() == grant.epoch(), "opened in the granted epoch");
@@ -112,7 +112,7 @@ public class ChunkSession {
     }
 
     /**
-     * Of a chunk of which the layout answer says that it is OPEN.
+     * For a chunk that is OPEN according to its layout.
      *
      * @param before what the last writer handed over; null for a reader. A writer goes on in an
      *     epoch only if every replica has everything
@@ -120,7 +120,8 @@ public class ChunkSession {
     public static ChunkSession joined(
             ChunkGrant grant, CounterSource counters, @Nullable WholeChunk before) {
         Invariant.check(
-                grant.mode() != Mode.WRITE || before != null, "a writer knows what is there");
+                grant.mode() != Mode.WRITE || before != null,
+                "a writer joins an epoch only after a hand-over");
         return new ChunkSession(
                 grant, counters, MISSED_RUNS_MAX, false, grant.set().nodes(), before);
     }
@@ -129,7 +130,7 @@ public class ChunkSession {
         return grant;
     }
 
-    /** A timestamp for a new value, used by nobody before. */
+    /** An unused timestamp for a new value. */
     public Timestamp nextTimestamp() {
         return nextTimestampAbove(0);
     }
@@ -163,7 +164,7 @@ public class ChunkSession {
         }
     }
 
-    /** Runs in flight are the writer's to bound, and do not count. */
+    /** Limits the missed runs. Runs in flight do not count: the writer limits those. */
     private void boundMissed(Replica replica) {
         if (replica.missed.size() > missedRunsMax + unsettled.size()) {
             replica.lagging = true;
@@ -210,7 +211,7 @@ public class ChunkSession {
         replica(node).sealed = false;
     }
 
-    /** Something newer than this epoch is promised somewhere: the session is over. */
+    /** A replica has promised a later epoch, so this epoch is over. */
     public void onStale(long promised) {
         stale = Math.max(stale, promised);
     }
@@ -251,7 +252,7 @@ public class ChunkSession {
         replica.missedByCatchUp = null;
     }
 
-    /** The catch-up failed: nothing is known better than before. */
+    /** The catch-up failed. The target's missed runs stay on record. */
     public void abandonCatchUp(NodeId target) {
         replica(target).missedByCatchUp = null;
     }
@@ -274,14 +275,14 @@ public class ChunkSession {
     }
 
     /**
-     * Whether no replica is left of which this session knows what it has: reads and catch-ups find
-     * no source any more. A fresh epoch does: its seal compares what the replicas have.
+     * Whether every replica lags or is unsealed. Reads and catch-ups then find no source. A fresh
+     * epoch helps, because its seal compares the replicas.
      */
     public boolean needsFreshEpoch() {
         return replicas.stream().noneMatch(r -> r.sealed && !r.lagging);
     }
 
-    /** Whether this replica missed so much that only its STAMPS tell what. */
+    /** Whether this replica missed too many runs to list. Only its STAMPS show which. */
     public boolean lagging(NodeId node) {
         return replica(node).lagging;
     }
@@ -291,7 +292,7 @@ public class ChunkSession {
         return replica(node).sealed;
     }
 
-    /** What a replica that does not lag is known to have missed. */
+    /** The missed runs of a replica that does not lag. */
     public List<StampRun> missed(NodeId node) {
         return List.copyOf(replica(node).missed.runs());
     }
@@ -302,10 +303,7 @@ public class ChunkSession {
 
     // ---- reading (R5) ----
 
-    /**
-     * Whom a read of this run may ask. For READ and WRITE; SHARED reads are {@link
-     * SharedReadRound}s.
-     */
+    /** Plans a read of this run under READ or WRITE. SHARED mode uses {@link SharedReadRound}. */
     public ReadPlan readPlan(SectorRun run) {
         var open = unsettled(run);
         if (!open.isEmpty()) {
@@ -336,7 +334,7 @@ public class ChunkSession {
         return new ReadPlan.Ask(parts);
     }
 
-    /** The longest part from {@code at} that some replica has in full, with all that have it. */
+    /** The longest part from {@code at} that some replica has in full, and its sources. */
     private ReadPlan.Part partFrom(int at, int end) {
         int longest = at;
         for (Replica replica : replicas) {
@@ -395,10 +393,7 @@ public class ChunkSession {
         return replicas.get(index);
     }
 
-    /**
-     * What is in doubt is missed by fewer than a majority only if it was settled; maps are
-     * disjoint.
-     */
+    /** Checks that runs are disjoint, and that the lists of missed runs are within their limit. */
     public void invariants() {
         unsettled.invariants();
         for (Replica replica : replicas) {
@@ -407,7 +402,8 @@ public class ChunkSession {
                     replica.missed.size() <= missedRunsMax + unsettled.size(),
                     "missed runs of a replica are bounded");
             Invariant.check(
-                    !replica.lagging || replica.missed.isEmpty(), "who lags has no list of runs");
+                    !replica.lagging || replica.missed.isEmpty(),
+                    "a lagging replica has no list of missed runs");
         }
     }
 }

@@ -1,6 +1,6 @@
 package org.keelfs.register;
 
-/** What became of an order to give a chunk away or to delete it. */
+/** Result of an order to give a chunk away or to delete it. */
 public sealed interface DropOutcome {
     /** Carried out once the log is durable up to this position. */
     record Dropped(long position) implements DropOutcome {}

@@ -12,24 +12,23 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * Brings one replica to given timestamps: FETCHes what differs from replicas that have it, STAGEs
- * it in steps and INSTALLs the rest. Part of a round, which passes it answers and time. Confined to
- * that round.
+ * Brings one replica to given timestamps. FETCHes the differing sectors from other replicas, STAGEs
+ * them in steps, and INSTALLs the rest. Confined to a round, which passes on answers and time.
  */
 public final class FixTransfer {
     /** Sectors of one FETCH and one STAGE: with their envelopes half of the largest frame. */
     private static final int STEP_SECTORS = 128;
 
-    /** Fixes of one STAGE; holes and removals weigh little, but not nothing. */
+    /** Fixes of one STAGE. Holes and removals have no bytes, but take room in the message. */
     private static final int STEP_FIXES = 1024;
 
     /** Sectors that may be fetched in vain to save a request. */
     private static final int GAP_SECTORS = 8;
 
-    /** A replica to copy from, and what it has. */
+    /** A replica to copy from, and its timestamps. */
     public record Source(NodeId node, StampMap stamps) {}
 
-    /** How it ended. */
+    /** Result of the transfer. */
     public sealed interface Result {
         /** The target is sealed in the epoch with just these contents. */
         record Applied(int allocatedDelta) implements Result {}
@@ -43,10 +42,10 @@ public final class FixTransfer {
          */
         record Mismatch() implements Result {}
 
-        /** No source can give what is wanted any more. */
+        /** No source has the wanted values any more. */
         record NoSource() implements Result {}
 
-        /** Something newer is promised. */
+        /** A replica has promised a later epoch. */
         record Stale(long promised) implements Result {}
     }
 
@@ -89,7 +88,7 @@ public final class FixTransfer {
         this.requests = new RequestTable(times);
     }
 
-    /** The target has these contents already, and needs but an INSTALL without fixes. */
+    /** The target has these contents already, and needs only an INSTALL without fixes. */
     static FixTransfer nothing(
             ChunkId chunk, long epoch, NodeId target, Digest digest, RoundTimes times) {
         return new FixTransfer(
@@ -103,7 +102,7 @@ public final class FixTransfer {
     }
 
     /**
-     * To exactly these contents: a source whose value has another timestamp by now cannot give it.
+     * A transfer of exactly these contents. A source's value counts only with the wanted timestamp.
      */
     static FixTransfer exactly(
             ChunkGrant in,
@@ -125,8 +124,8 @@ public final class FixTransfer {
         return transfer;
     }
 
-    /** To what one source has now, sectors being of different moments. */
-    public static FixTransfer likeNow(
+    /** A transfer of one source's present values. The source may be written meanwhile. */
+    public static FixTransfer fromLiveSource(
             ChunkGrant in, NodeId target, StampMap have, Source source, RoundTimes times) {
         var transfer =
                 new FixTransfer(
@@ -181,7 +180,7 @@ public final class FixTransfer {
         return null;
     }
 
-    /** How it ended; null while it goes on. */
+    /** The result, or null while the transfer goes on. */
     public @Nullable Result result() {
         return result;
     }
@@ -260,7 +259,7 @@ public final class FixTransfer {
                     result = new Result.Stale(promised);
             case RegisterReply.Refused(Reason reason) when reason == Reason.DIGEST_MISMATCH ->
                     result = new Result.Mismatch();
-            default -> otherSource(from);
+            default -> dropSource(from);
         }
         advance(nowNs, out);
         return true;
@@ -272,7 +271,7 @@ public final class FixTransfer {
         fetching = null;
         if (wanted != null && !need.wanted.stream().allMatch(stamp -> gives(values, stamp))) {
             fetching = need;
-            otherSource(from);
+            dropSource(from);
             return;
         }
         for (StampRun stamp : need.wanted) {
@@ -312,8 +311,8 @@ public final class FixTransfer {
         }
     }
 
-    /** This source cannot give what is being fetched: from now on without it. */
-    private void otherSource(NodeId source) {
+    /** Drops a source that cannot give the wanted values, and plans the fetches again. */
+    private void dropSource(NodeId source) {
         sources.removeIf(s -> s.node().equals(source));
         var again = new ArrayList<StampRun>();
         if (fetching != null) {
@@ -338,7 +337,7 @@ public final class FixTransfer {
         var silent = requests.resend(nowNs, out);
         if (fetching != null && sources.size() > 1 && silent.contains(fetching.source)) {
             requests.clear();
-            otherSource(silent.getFirst());
+            dropSource(silent.getFirst());
             advance(nowNs, out);
         }
     }

@@ -5,8 +5,8 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.Timestamp;
 
 /**
- * The stored sectors of a value, made when its timestamp is known, which is part of what is
- * encrypted. Called at most once in a round, under the chunk's lock.
+ * Makes the stored sectors of a value once its timestamp is known: the encryption needs the
+ * timestamp. Called at most once in a round, under the chunk's lock.
  */
 @FunctionalInterface
 public interface PayloadSource {

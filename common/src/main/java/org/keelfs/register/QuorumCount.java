@@ -6,8 +6,7 @@ import org.keelfs.model.ReplicaSet;
 
 /**
  * Counts the answers of a replica set until a majority agreed, or cannot any more. Confined to its
- * round. A replica that failed may still agree later (it was sent the same request again); one that
- * agreed stays.
+ * round. A replica that failed may still agree to a repeated request. An agreement is final.
  */
 public final class QuorumCount {
     private final ReplicaSet set;

@@ -4,7 +4,7 @@ import java.util.List;
 import org.keelfs.model.NodeId;
 
 /**
- * The deadline passed without a majority. Of a write the outcome is unknown.
+ * The deadline passed without a majority. The outcome of a write is unknown.
  *
  * @param silent the nodes that were still waited for, ascending
  */

@@ -15,7 +15,7 @@ public sealed interface ReadOutcome
      * The values may be shown.
      *
      * @param values ascending, not overlapping; sectors left out read as zeros
-     * @param source who sent them
+     * @param source the replica that sent them
      * @param damaged replicas whose bytes of this run are unreadable: to be repaired
      */
     record Answered(List<ValueRun> values, NodeId source, List<NodeId> damaged)

@@ -4,20 +4,20 @@ import java.util.List;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 
-/** What has to be done to read a run of an OPEN chunk. */
+/** The next step to read a run of an OPEN chunk. */
 public sealed interface ReadPlan {
     /** One {@link ReadRound} for each part, usually one: together they cover the run. */
     record Ask(List<Part> parts) implements ReadPlan {}
 
-    /** Nobody ever wrote there: zeros, without asking. */
+    /** The run was never written. It reads as zeros, without a request. */
     record Zeros() implements ReadPlan {}
 
     /** First send these writes again until they are stored, or fail the read (R5). */
     record Settle(List<StampRun> unsettled) implements ReadPlan {}
 
     /**
-     * No replica that is known to have all of this part: catch up with one first, or, when {@link
-     * ChunkSession#needsFreshEpoch}, ask for a fresh epoch.
+     * No replica is known to have all of this part. Let one catch up first. If {@link
+     * ChunkSession#needsFreshEpoch}, ask for a fresh epoch instead.
      */
     record NoSource(SectorRun part) implements ReadPlan {}
 

@@ -10,15 +10,15 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * A read under a READ or WRITE lease, of bytes or only of their timestamps: READ or STAMPS of one
- * replica that has the run, PROBEs of the others in the same round trip, answered at a majority of
- * OK, of which the read is one. It falls over to the next source on failure, silence or damage.
+ * Reads bytes, or only their timestamps, under a READ or WRITE lease. One replica that has the run
+ * gets READ or STAMPS, and the others get PROBE at the same time. The round needs OK from a
+ * majority, and the source counts as one. After failure, silence or damage it asks the next source.
  * Confined to its chunk's thread or lock.
  */
 public final class ReadRound extends AskingRound<ReadOutcome> {
-    /* A majority that had p <= e after the read began proves that no later epoch was open before, so that the value,
-     * the newest of this epoch, is the newest of all. Whether a value may be shown is asked again at the answer: a write
-     * that began meanwhile and did not settle may be among the bytes (R5). */
+    /* If a majority had p <= e after the read began, no later epoch was open before. So the newest
+     * value of this epoch is the newest of all. At the answer the round checks again whether the
+     * value may be shown: the bytes may include a new write that is not settled (R5). */
     private final ChunkSession session;
     private final ReplicaSet set;
     private final SectorRun run;

@@ -3,7 +3,7 @@ package org.keelfs.register;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What a replica answers. STALE and UNSEALED are never an acknowledgement. */
+/** The answer of a replica. STALE and UNSEALED are never an acknowledgement. */
 public sealed interface RegisterReply {
     /** To PROMISE. */
     record Promised(long sealed, Digest digest) implements RegisterReply {}
@@ -28,7 +28,7 @@ public sealed interface RegisterReply {
     record Have(long sealed, Digest digest) implements RegisterReply {}
 
     /**
-     * To WRITE: it or something newer is durable.
+     * To WRITE: this value or a newer one is durable.
      *
      * @param allocatedDelta change in sectors that hold data
      * @param digest of the replica after it; null from nodes of older versions
@@ -39,9 +39,9 @@ public sealed interface RegisterReply {
     record ProbeOk() implements RegisterReply {}
 
     /**
-     * To all, nothing changed: something newer than the request's epoch is promised, or the epoch
-     * is not above the node's floor. Below the request's epoch it comes from a tombstone: the
-     * replica has no vote and takes only an INSTALL, from empty.
+     * To any request; nothing changed. A later epoch is promised, or the request's epoch is not
+     * above the node's floor. A promise below the request's epoch comes from a tombstone. That
+     * replica is empty, has no vote, and takes only an INSTALL.
      */
     record Stale(long promised) implements RegisterReply {}
 
@@ -59,11 +59,11 @@ public sealed interface RegisterReply {
         NOT_A_MEMBER,
         /** The chunk's copy here is damaged and waits for an INSTALL of a later epoch (R12). */
         DAMAGED,
-        /** The digest of an INSTALL did not come out; nothing changed. */
+        /** The fixes of an INSTALL do not give its digest; nothing changed. */
         DIGEST_MISMATCH,
         /** No room for the bytes; nothing changed. */
         NO_SPACE,
-        /** A replica of a copy that has yet to take the contents of its origin, and may still. */
+        /** This replica of a copy does not have the contents of its origin yet. */
         UNCOPIED,
         /** This node has lost data since this epoch (R12): it takes an INSTALL of a later one. */
         MUTE

@@ -8,7 +8,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 
 /**
- * What a replica is asked (DESIGN, "Registers"). Every request names the chunk and the operation
+ * A request to a replica (DESIGN, "Registers"). Every request names the chunk and the operation
  * epoch, apart from the timestamps of the values it carries.
  */
 public sealed interface RegisterRequest {
@@ -17,7 +17,7 @@ public sealed interface RegisterRequest {
     /** Operation epoch. */
     long epoch();
 
-    /** Promise to answer nothing older; with the hint of rule R4 it may seal at once. */
+    /** Promise to refuse older epochs. With a hint (R4) the replica may seal at once. */
     record Promise(ChunkId chunk, long epoch, @Nullable Hint hint) implements RegisterRequest {}
 
     /** Timestamps of a range, holes included. */
@@ -30,19 +30,19 @@ public sealed interface RegisterRequest {
     record Stage(ChunkId chunk, long epoch, List<ValueRun> fixes) implements RegisterRequest {}
 
     /**
-     * Put the staged and the given fixes in place with their original timestamps, also downwards,
-     * check the digest, seal in this epoch: all or nothing. A fix of {@link Timestamp#ZERO} removes
-     * the sector.
+     * Put the staged and the given fixes in place with their original timestamps, even older ones.
+     * Then check the digest, and seal in this epoch. All or nothing. A fix of {@link
+     * Timestamp#ZERO} removes the sector.
      */
     record Install(ChunkId chunk, long epoch, List<ValueRun> fixes, Digest digest)
             implements RegisterRequest {}
 
     /**
-     * Store where the timestamp is greater than what is there.
+     * Store the sectors whose present timestamp is older.
      *
      * @param payload the stored sectors of the run, or null to trim: a hole with this timestamp
-     * @param repair whether it also takes the place of a value with this very timestamp: who sends
-     *     it met bytes there that fail their tag, and these do not
+     * @param repair whether to replace a value with the same timestamp too. The sender has found
+     *     that the stored bytes fail their tag
      */
     record Write(
             ChunkId chunk,
@@ -52,7 +52,7 @@ public sealed interface RegisterRequest {
             @Nullable Payload payload,
             boolean repair)
             implements RegisterRequest {
-        /** One that repairs nothing. */
+        /** A write that is no repair. */
         public Write(
                 ChunkId chunk,
                 long epoch,
@@ -66,6 +66,6 @@ public sealed interface RegisterRequest {
     /** Values with timestamps; only from a replica sealed in this epoch. */
     record Read(ChunkId chunk, long epoch, SectorRun run) implements RegisterRequest {}
 
-    /** Is nothing newer promised? */
+    /** Confirm that no later epoch is promised. */
     record Probe(ChunkId chunk, long epoch) implements RegisterRequest {}
 }

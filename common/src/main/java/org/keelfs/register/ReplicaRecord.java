@@ -4,9 +4,9 @@ import java.util.List;
 import org.keelfs.model.ChunkId;
 
 /**
- * What a replica makes durable: one entry of the node's log, all or nothing. Records carry the
- * resulting state absolutely, so that recovery is a replay in log order without any decision; which
- * version of a sector counts is decided by that order, never by the greater timestamp.
+ * One entry of the node's log, all or nothing. A record carries the resulting state, not a
+ * difference. So recovery replays the log without any decision. The order of the log decides which
+ * version of a sector counts, never the timestamp.
  */
 public sealed interface ReplicaRecord {
     /**
@@ -29,9 +29,9 @@ public sealed interface ReplicaRecord {
     record Unstage(ChunkId chunk) implements ReplicaRecord {}
 
     /**
-     * An INSTALL: what was staged for {@code state.sealed()} in its order, then the fixes, each
-     * replacing what is there; a fix with timestamp zero and no payload removes its sectors. All
-     * staged is dropped.
+     * An INSTALL. Applies the fixes staged for {@code state.sealed()} in their order, then the
+     * given fixes. A fix replaces its sectors. A fix with timestamp zero and no payload removes
+     * them. No staged fixes remain.
      */
     record Install(ChunkId chunk, ReplicaState state, List<ValueRun> fixes)
             implements ReplicaRecord {}

@@ -28,9 +28,10 @@ import org.keelfs.register.ReplicaState.Status;
  * @param <R> the driver's token for one request
  */
 public class ReplicaRegister<R> {
-    /* Every reply travels with the position that makes durable what it lets the client conclude: the promise and the
-     * seal always, the sectors whose timestamps decided it, the whole chunk where a digest is told. Positions only grow,
-     * so a reply behind an append of this call needs that append's position and no other. */
+    /* Every reply carries a log position that covers all that the client can conclude from it. This
+     * is always the promise and the seal, and the sectors whose timestamps decided the reply. With
+     * a digest it is the whole chunk. Positions only grow, so a reply after an append needs only
+     * the position of that append. */
     private final ReplicaTable table;
 
     public ReplicaRegister(ReplicaTable table) {
@@ -59,7 +60,7 @@ public class ReplicaRegister<R> {
         } else if (lacksOrigin(membership, state)) {
             onUncopied(token, request, state, out);
         } else {
-            answer(token, request, begun(request, membership, state), out);
+            answer(token, request, sealedIfNew(request, membership, state), out);
         }
     }
 
@@ -76,8 +77,8 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * No vote, and no STALE either: that would end the epochs of living writers. What is here stays
-     * until the contents of a later epoch come.
+     * A mute replica gives no vote. It never answers STALE, which would end the epochs of living
+     * writers. Its sectors stay until the contents of a later epoch arrive.
      */
     private void onMute(
             R token, RegisterRequest request, @Nullable ReplicaState known, ReplicaEffects<R> out) {
@@ -96,16 +97,15 @@ public class ReplicaRegister<R> {
         }
     }
 
-    /* A copy of a frozen chunk begins with the contents of its origin where another chunk begins with zeros. Its
-     * replicas get them from the origin's replica at the same node, and are sealed in the copy's created epoch then, in
-     * which nothing is ever written. What is above that was sealed on top of the contents, so a replica that copies late
-     * never hides a write. One that can copy does so before it votes. One whose origin is behind votes without: its
-     * driver leaves the origin out, and the sealer takes no majority of such votes for zeros (SealRound). */
+    /* A copy of a frozen chunk begins with the contents of its origin, not with zeros. Each replica
+     * copies them from the origin on its own node, before it votes. It is then sealed in the copy's
+     * first epoch, which has no writes. So a replica that copies late never hides a write. If the
+     * node's origin is behind, the driver leaves the origin out, and the replica votes without the
+     * contents. The sealer never takes such votes for zeros (CopySeal). */
 
     /**
-     * Whether this replica has yet to get what the copy begins with. One that voted without, as its
-     * origin was behind, goes on so: its promise keeps the contents out, also when the origin has
-     * caught up.
+     * Whether this replica still has to copy its origin. False once it has voted without the
+     * contents: its promise then forbids the copying, even if the origin has caught up.
      */
     protected boolean lacksOrigin(Membership membership, ReplicaState state) {
         var origin = membership.origin();
@@ -116,8 +116,9 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * No vote yet, and no promise: one above the created epoch would keep the contents out. A
-     * healer may bring them (STAMPS, FETCH, STAGE, INSTALL), from a replica that has them.
+     * No vote yet, and no promise: a promise above the copy's first epoch would forbid the copying.
+     * A healer may bring the contents (STAMPS, FETCH, STAGE, INSTALL), from a replica that has
+     * them.
      */
     private void onUncopied(
             R token, RegisterRequest request, ReplicaState state, ReplicaEffects<R> out) {
@@ -161,7 +162,7 @@ public class ReplicaRegister<R> {
      * in the copy's created epoch. The floor does not matter: the request that wants the copy is
      * above it.
      *
-     * @param first whether the copy may be unknown here: later it is not, or it was dropped
+     * @param first whether this is the first step. At later steps an unknown copy was dropped
      */
     public void onCopy(R token, RegisterRequest step, boolean first, ReplicaEffects<R> out) {
         var known = table.state(step.chunk());
@@ -228,17 +229,16 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * A new chunk needs no seal (R11): a WRITE in its creation epoch finds it sealed in that epoch,
-     * also where a query of that epoch came before and made it known. Never sealed, it holds
-     * nothing yet.
+     * A new chunk needs no seal (R11): a WRITE in its creation epoch seals it. This holds even if
+     * an earlier query made the chunk known, because the chunk is still empty.
      */
-    private static ReplicaState begun(
+    private static ReplicaState sealedIfNew(
             RegisterRequest request, Membership membership, ReplicaState state) {
         boolean begins =
                 request instanceof Write
                         && membership.createdEpoch() == request.epoch()
                         && state.sealed() == 0
-                        && state.digest().equals(Digest.EMPTY); // no copy that is on its way (R9)
+                        && state.digest().equals(Digest.EMPTY); // not a chunk that moves here (R9)
         return begins ? ReplicaState.sealedIn(request.epoch(), Digest.EMPTY) : state;
     }
 
@@ -263,7 +263,7 @@ public class ReplicaRegister<R> {
         } else if (lacksOrigin(membership, ReplicaState.UNKNOWN)) {
             onUncopied(token, request, ReplicaState.UNKNOWN, out);
         } else {
-            answer(token, request, begun(request, membership, ReplicaState.UNKNOWN), out);
+            answer(token, request, sealedIfNew(request, membership, ReplicaState.UNKNOWN), out);
         }
     }
 
@@ -442,7 +442,7 @@ public class ReplicaRegister<R> {
         }
     }
 
-    /** What {@link ReplicaTable} now says of its position suffices. */
+    /** Appends a record. Callers get its position from the {@link ReplicaTable}. */
     private static <R> void append(ReplicaRecord record, ReplicaEffects<R> out) {
         long position = out.append(record);
         Invariant.check(position > 0, "positions of the log begin above 0");
@@ -506,7 +506,7 @@ public class ReplicaRegister<R> {
         return out.append(new ReplicaRecord.State(chunk, damaged));
     }
 
-    /** Laws of the table that must hold between any two inputs, over the chunks given. */
+    /** Checks the invariants of these chunks. They hold between any two inputs. */
     public void invariants(List<ChunkId> chunks, SectorRun whole) {
         for (ChunkId chunk : chunks) {
             var state = table.state(chunk);
@@ -520,7 +520,7 @@ public class ReplicaRegister<R> {
         }
     }
 
-    /** Fixes laid over what is in place: the digest and the allocation that would come out. */
+    /** Computes the digest and the allocation that some fixes would give. */
     private static final class Change {
         /** Stands in {@link #laid} for a fix that removes; no value has it. */
         private static final Timestamp REMOVED = new Timestamp(0, 0, 1);

@@ -3,7 +3,7 @@ package org.keelfs.register;
 /**
  * Durable state of one chunk at one node, besides its sectors.
  *
- * @param status what the node may do with it
+ * @param status whether the replica can be used
  * @param promised p: highest epoch seen
  * @param sealed s, at most p: highest epoch whose opening this replica took part in
  * @param digest over all sectors in place

@@ -29,13 +29,13 @@ public final class RequestTable {
         this.times = times;
     }
 
-    /** Sends, now and again until {@link #take}. */
+    /** Sends a request, and repeats it until {@link #take}. */
     public void ask(NodeId node, RegisterRequest request, long nowNs, RoundEffects<?> out) {
         waiting.add(new Waiting(node, request, nowNs + times.attemptNs()));
         out.send(node, request);
     }
 
-    /** Whether this request was waited for; it no longer is. */
+    /** Stops waiting for this request. Returns whether it was pending. */
     public boolean take(NodeId node, RegisterRequest request) {
         return waiting.removeIf(w -> w.node.equals(node) && w.request.equals(request));
     }
@@ -45,7 +45,7 @@ public final class RequestTable {
         return waiting.stream().anyMatch(w -> w.node.equals(node));
     }
 
-    /** The request failed: it is due again after a pause. Whether it was waited for. */
+    /** The request failed, and is due again after a pause. Returns whether it was pending. */
     public boolean failed(NodeId node, RegisterRequest request, long nowNs) {
         boolean found = false;
         for (Waiting w : waiting) {
@@ -57,7 +57,7 @@ public final class RequestTable {
         return found;
     }
 
-    /** Sends again what is due, and returns the nodes that let an attempt pass. */
+    /** Repeats the requests that are due. Returns the nodes that did not answer in time. */
     public List<NodeId> resend(long nowNs, RoundEffects<?> out) {
         var silent = new ArrayList<NodeId>();
         for (Waiting w : waiting) {

@@ -16,7 +16,7 @@ public interface Round<O> {
     /**
      * A replica answered.
      *
-     * @param request what was sent, as the round gave it
+     * @param request the same object that the round sent
      */
     void onReply(
             NodeId from,
@@ -37,6 +37,6 @@ public interface Round<O> {
     /** When {@link #onTick} is due; {@link Long#MAX_VALUE} when nothing waits for time. */
     long nextDeadlineNs();
 
-    /** Laws that hold between any two inputs. */
+    /** Checks the invariants, which hold between any two inputs. */
     void invariants();
 }

@@ -3,7 +3,7 @@ package org.keelfs.register;
 import org.keelfs.model.NodeId;
 
 /**
- * What a round may do. Plain enqueues: none calls back into the machine.
+ * The outputs of a round. The methods only enqueue, and never call the round.
  *
  * @param <O> the round's outcome
  */

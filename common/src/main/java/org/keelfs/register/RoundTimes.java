@@ -3,7 +3,7 @@ package org.keelfs.register;
 import org.keelfs.base.Invariant;
 
 /**
- * Patience of a round.
+ * Time limits of a round.
  *
  * @param attemptNs how long a replica may be silent before it is asked again (and a read asks
  *     another)

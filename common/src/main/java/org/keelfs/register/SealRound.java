@@ -12,10 +12,10 @@ import org.keelfs.register.FixTransfer.Result;
 import org.keelfs.register.RegisterReply.Reason;
 
 /**
- * The seal of a chunk in an epoch, run by its one sealer (DESIGN, "Registers", and R3): promises of
- * a majority, the contents T of those of them that were sealed last, INSTALL until a majority is
- * sealed in the epoch. Confined to its chunk's thread or lock. Never start a second one for the
- * same chunk and epoch.
+ * The seal of a chunk in an epoch, run by its one sealer (DESIGN, "Registers", and R3). A majority
+ * promises. Of these replicas, those that were sealed last decide the contents T. The round
+ * INSTALLs T until a majority is sealed in the epoch. Confined to its chunk's thread or lock. Never
+ * start a second round for the same chunk and epoch.
  */
 public class SealRound extends AskingRound<SealOutcome> {
     /* 1. PROMISE to all voters.
@@ -137,7 +137,7 @@ public class SealRound extends AskingRound<SealOutcome> {
 
     private void advance(long nowNs, RoundEffects<SealOutcome> out) {
         if (!isFinished() && digest == null) {
-            freeze(nowNs, out);
+            decideContents(nowNs, out);
         }
         if (!isFinished() && digest != null) {
             collectResults(out);
@@ -175,7 +175,7 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     /** Step 2. */
-    private void freeze(long nowNs, RoundEffects<SealOutcome> out) {
+    private void decideContents(long nowNs, RoundEffects<SealOutcome> out) {
         var quorum = quorum();
         if (!suffices(quorum)) {
             return;
@@ -246,7 +246,7 @@ public class SealRound extends AskingRound<SealOutcome> {
                 case Result.Mismatch() -> {
                     peer.transfer = null;
                     peer.stamps = null;
-                    // What was staged is dropped; a source's map is asked for again like the rest.
+                    // The staged fixes are dropped. Ask for STAMPS again, even of a source.
                 }
                 case Result.NoSource() -> {}
                 case Result.Stale(long promised) -> finish(new StaleEpoch(promised), out);
@@ -260,7 +260,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         } else if (there.equals(digest)) {
             peer.installed = true;
         } else {
-            peer.installed = true; // counts only where this does not end the round
+            peer.installed = true; // matters only if lost() does not end the round
             lost(out);
         }
     }
@@ -307,7 +307,7 @@ public class SealRound extends AskingRound<SealOutcome> {
                 var stamps = peer(source).stamps;
                 if (stamps != null) {
                     from.add(new FixTransfer.Source(source, stamps));
-                } else if (frozenByDigest()) {
+                } else if (sourcesMatchDigest()) {
                     from.add(new FixTransfer.Source(source, contents));
                 }
             }
@@ -319,12 +319,12 @@ public class SealRound extends AskingRound<SealOutcome> {
         }
     }
 
-    /** All sources have T itself. */
-    private boolean frozenByDigest() {
+    /** Whether all sources have the digest of T. */
+    private boolean sourcesMatchDigest() {
         return sources.stream().allMatch(node -> digestOf(node).equals(digest));
     }
 
-    /** T's map, where T is known by its digest only: any source's. */
+    /** Gets the timestamps of T from any source, when only the digest of T is known. */
     private void learnContents(long nowNs, RoundEffects<SealOutcome> out) {
         for (NodeId source : sources) {
             if (contents == null && peer(source).stamps != null) {

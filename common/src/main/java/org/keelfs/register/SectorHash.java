@@ -8,11 +8,13 @@ import org.keelfs.model.Timestamp;
  * like any value; a sector never written (timestamp zero) counts nothing.
  */
 public final class SectorHash {
-    /* Two lanes of 64 bits with different constants. In each the timestamp's words are absorbed one by one, each
-     * followed by the finalizer of SplitMix64 [1] in the variant "Mix13" [2], which changes half of the output bits for
-     * any one input bit; the sector is mixed in last by two more, so that a run costs four finalizers a sector and
-     * hashes its timestamp once. It meets accidents, not adversaries: authenticity of bytes is the matter of GCM.
-     * [1] Steele, Lea, Flood: Fast splittable pseudorandom number generators. [2] D. Stafford, "Better Bit Mixing". */
+    /* Two lanes of 64 bits with different constants. In each the timestamp's words are absorbed one
+     * by one, each followed by the finalizer of SplitMix64 [1] in the variant "Mix13" [2], which
+     * changes half of the output bits for any one input bit. Two more finalizers mix the sector in
+     * last. So a run costs four finalizers a sector and hashes its timestamp once. The hash detects
+     * accidents, not attacks: GCM authenticates the bytes.
+     * [1] Steele, Lea, Flood: Fast splittable pseudorandom number generators. [2] D. Stafford,
+     * "Better Bit Mixing". */
     private static final long HIGH_SEED = 0x9E3779B97F4A7C15L;
     private static final long LOW_SEED = 0xD1B54A32D192ED03L;
     private static final long HIGH_SECTOR = 0xA0761D6478BD642FL;

@@ -121,7 +121,7 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
         }
     }
 
-    /** Goes on as far as what is known allows. */
+    /** Takes the next steps that the answers so far allow. */
     private void advance(long nowNs, RoundEffects<ReadOutcome> out) {
         if (isFinished() || known.size() < set.majority()) {
             return;
@@ -229,18 +229,15 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
             return;
         }
         if (request.equals(read) && from.equals(reading)) {
-            bytesElsewhere(from, nowNs, out);
+            stopReadingFrom(from, nowNs, out);
             advance(nowNs, out);
         } else {
             var _ = requests().failed(from, request, nowNs);
         }
     }
 
-    /**
-     * This replica is asked for its timestamps at most; before a majority is known, another for
-     * bytes.
-     */
-    private void bytesElsewhere(NodeId node, long nowNs, RoundEffects<ReadOutcome> out) {
+    /** Stops asking this replica for bytes. Asks for its timestamps, if they are unknown. */
+    private void stopReadingFrom(NodeId node, long nowNs, RoundEffects<ReadOutcome> out) {
         var _ = requests().take(node, read);
         noBytes.add(node);
         reading = null;
@@ -257,9 +254,9 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     @Override
     protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
         if (reading == null) {
-            noBytes.clear(); // whoever failed may be back
+            noBytes.clear(); // replicas that failed may be back
         } else if (nodes.contains(reading)) {
-            bytesElsewhere(reading, nowNs, out);
+            stopReadingFrom(reading, nowNs, out);
         }
         advance(nowNs, out);
     }

@@ -112,7 +112,7 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
             NodeId from, RegisterRequest request, int delta, RoundEffects<WriteOutcome> out) {
         if (requests().take(from, request)
                 && (allocatedDelta == null || Math.abs(delta) > Math.abs(allocatedDelta))) {
-            allocatedDelta = delta; // 0 of a node whose first answer was lost
+            allocatedDelta = delta; // a node answers 0 to a repeated WRITE
         }
         stored.add(from);
         var written = write;

@@ -1,8 +1,8 @@
 package org.keelfs.register;
 
 /**
- * Something newer than the operation's epoch is promised: this epoch is over. Of a write the
- * outcome is unknown; a new timestamp for it has no method here (R6).
+ * A replica has promised a later epoch, so the operation's epoch is over. The outcome of a write is
+ * unknown. No round repeats the write with a new timestamp (R6).
  */
 public record StaleEpoch(long promised)
         implements WriteOutcome, ReadOutcome, SealOutcome, FenceOutcome {}

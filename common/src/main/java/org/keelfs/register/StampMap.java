@@ -176,10 +176,7 @@ public final class StampMap {
         return digest;
     }
 
-    /**
-     * The runs of {@code range} in which this map and the other have different timestamps, as this
-     * has them.
-     */
+    /** Passes on this map's runs within {@code range} whose timestamps differ in the other map. */
     public void forEachDifference(StampMap other, SectorRun range, Consumer<StampRun> action) {
         for (StampRun mine : cover(range)) {
             for (StampRun theirs : other.cover(mine.run())) {

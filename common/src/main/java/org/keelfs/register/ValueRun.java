@@ -6,8 +6,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 
 /**
- * Values of a run with their one timestamp: what a READ or FETCH answers, what an INSTALL puts in
- * place.
+ * The values of a run with one timestamp, for READ, FETCH and INSTALL.
  *
  * @param payload {@code run.count()} stored sectors, or null for a hole
  */

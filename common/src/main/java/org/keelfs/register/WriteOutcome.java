@@ -4,9 +4,7 @@ import java.util.List;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Timestamp;
 
-/**
- * How a write ended. After anything but {@link Stored} it may or may not be there: it is in doubt.
- */
+/** Result of a write. After any result but {@link Stored} the write is in doubt. */
 public sealed interface WriteOutcome
         permits WriteOutcome.Stored, WriteOutcome.NoSpace, StaleEpoch, QuorumLost {
     /**

@@ -13,8 +13,8 @@ import org.keelfs.register.RegisterReply.Reason;
 
 /**
  * A write under a WRITE lease (R5): one round to all replicas, stored at a majority of OK. Confined
- * to its chunk's thread or lock. After it finished, late answers are still welcome: they tell the
- * session who has the run.
+ * to its chunk's thread or lock. Pass late answers to a finished round too: they tell the session
+ * which replicas have the run.
  */
 public final class WriteRound extends AskingRound<WriteOutcome> {
     private final ChunkSession session;
@@ -116,7 +116,7 @@ public final class WriteRound extends AskingRound<WriteOutcome> {
     private void onStored(NodeId from, int delta, RoundEffects<WriteOutcome> out) {
         boolean again = !requests().take(from, write) && stored.has(from);
         if (!again && (allocatedDelta == null || Math.abs(delta) > Math.abs(allocatedDelta))) {
-            allocatedDelta = delta; // 0 of a node whose first answer was lost
+            allocatedDelta = delta; // a node answers 0 to a repeated WRITE
         }
         stored.add(from);
         session.onAcknowledged(from, write.run(), write.timestamp());

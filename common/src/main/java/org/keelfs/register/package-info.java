@@ -7,8 +7,8 @@
  * onReply(from, request, reply, now, out)}, a lost connection or a passed RPC deadline with {@code
  * onFailure}; call {@code onTick} at {@code nextDeadlineNs()}. {@code finish} comes once. Effects
  * only enqueue: send after the call has returned and the lock is free. Late answers may still be
- * given to a finished round; to a finished {@link org.keelfs.register.WriteRound} they should, as
- * the session learns from them who has the run.
+ * given to a finished round. A finished {@link org.keelfs.register.WriteRound} should get them:
+ * they tell the session which replicas have the run.
  *
  * <p><b>Getting a chunk OPEN.</b> From a layout answer make a {@link
  * org.keelfs.register.ChunkGrant}, then
@@ -29,9 +29,9 @@
  * <p><b>One write</b> under WRITE: {@code session.nextTimestamp()}, encrypt under it, {@code new
  * WriteRound(session, run, timestamp, payload, times)}; writes of overlapping runs one after
  * another. {@code Stored}: done. {@code StaleEpoch}: the outcome is unknown and the epoch over:
- * EIO, unless the server says that nobody else wrote in between. {@code QuorumLost} or {@code
- * NoSpace}: in doubt; {@code resume} sends the same again; until it is stored, reads of the run
- * answer {@code Settle} or {@code InDoubt} and no hint is given.
+ * EIO, unless the mount still holds the same lease (R6). {@code QuorumLost} or {@code NoSpace}: in
+ * doubt; {@code resume} sends the same again; until it is stored, reads of the run answer {@code
+ * Settle} or {@code InDoubt} and no hint is given.
  *
  * <p><b>One read</b> under READ or WRITE: {@code session.readPlan(run)}; for each {@code Part} one
  * {@link org.keelfs.register.ReadRound} with the part's sources, nearest first. {@code Answered}:

@@ -157,7 +157,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
             repairNext(nowNs, out);
         } else {
             transfer =
-                    FixTransfer.likeNow(
+                    FixTransfer.fromLiveSource(
                             grant, target, there, new FixTransfer.Source(from, stamps), times);
             transfer.start(nowNs, out);
             collect(transfer, out);

@@ -72,7 +72,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private final CallFactory outgoing;
     private final AtomicLong replyBytes = new AtomicLong();
 
-    /** Each gives its frame when it is written, or none if its caller has given up. */
+    /** Frames to write. A supplier returns null if its caller has given up. */
     private final ArrayDeque<Supplier<@Nullable EncodedFrame>> ready = new ArrayDeque<>();
 
     private final LongObjectHashMap<RpcCall> calls = new LongObjectHashMap<>();

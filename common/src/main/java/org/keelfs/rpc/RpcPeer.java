@@ -13,7 +13,7 @@ public interface RpcPeer extends RpcCaller {
     /** Subject common name in its certificate. */
     String commonName();
 
-    /** Who the certificate names. */
+    /** The holder of the certificate. */
     PeerIdentity identity();
 
     /** {@link PeerIdentity#subject} as bytes. Sessions and capabilities are bound to it. */

@@ -16,7 +16,7 @@ public final class Overlay implements KeySpace {
     private final KeySpace base;
     private final MemoryKeys changes = new MemoryKeys();
 
-    /** What the command has read from the base. Commands read some rows again and again. */
+    /** Rows that the command has read from the base. Commands read some rows many times. */
     private final MemoryKeys read = new MemoryKeys();
 
     /** Takes the changes key by key. A null value means deleted. */

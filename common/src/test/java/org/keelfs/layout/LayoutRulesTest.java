@@ -280,7 +280,7 @@ class LayoutRulesTest {
         @Test
         void theSealerGoesOnWithItsStateAndNeverWithout() {
             assertEquals(
-                    LayoutDecision.SEAL_ON,
+                    LayoutDecision.CONTINUE_SEAL,
                     whileSealed(A, true, 0, ask(A, LeaseMode.READ, BEFORE, EPOCH)));
             assertEquals(
                     LayoutDecision.FRESH,

@@ -104,7 +104,7 @@ final class ClusterJoin implements Callable<Integer> {
         if (newClient) {
             request.setClientKey(ByteString.copyFrom(clientKey.encoded()));
         }
-        // Before the server uses the token up: this may fail, for example without root.
+        // This may fail, for example without root. So it runs before the token is used up.
         files.prepare();
         Admitted admitted = ask(invitation, request.build());
         JoinReply reply = admitted.reply;

@@ -126,7 +126,7 @@ final class DownCommand implements Callable<Integer> {
         var _ = SystemdServices.command(line.toArray(String[]::new));
     }
 
-    /** Removes what {@code up} made. What others put there stays. */
+    /** Removes the files that {@code up} made. Other files stay. */
     private static void purge(Path dir) throws IOException, InterruptedException {
         if (MountTable.isMountedBelow(dir)) {
             throw new CliException(

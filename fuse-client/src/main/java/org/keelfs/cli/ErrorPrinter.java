@@ -74,7 +74,7 @@ final class ErrorPrinter {
                 : firstLine(message);
     }
 
-    /** What a failure without a message means. */
+    /** The text for a failure without a message. */
     private static String words(Errno errno) {
         return switch (errno) {
             case EACCES, EPERM -> "permission denied";

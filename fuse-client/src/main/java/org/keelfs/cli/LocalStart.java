@@ -40,7 +40,7 @@ final class LocalStart {
         return failed;
     }
 
-    /** Starts what does not run, and waits for it. */
+    /** Starts the parts that do not run, and waits for them. */
     void run() throws Exception {
         startServers();
         List<String> missing =
@@ -124,7 +124,7 @@ final class LocalStart {
         return StatusCommand.alive(status, parts.hasStarted() ? sinceMs : Long.MAX_VALUE);
     }
 
-    /** Looks for parts that did not start or have ended, and tells what is waited for. */
+    /** Looks for parts that did not start or have ended, and prints the progress. */
     private void look(String what) throws IOException, InterruptedException {
         for (String dead : parts.takeDead()) {
             if (!dead.startsWith("node")) {

@@ -182,7 +182,7 @@ final class TopCommand implements Callable<Integer> {
         Map<Integer, Use> old =
                 before.stream().collect(Collectors.toMap(Use::pid, Function.identity()));
         Set<Integer> living = now.stream().map(Use::pid).collect(Collectors.toSet());
-        // What a process did before it ended counts in the line of those that have ended.
+        // The earlier counts of a process that has ended move to the line with pid 0.
         Use endedBefore =
                 before.stream()
                         .filter(use -> use.pid() == 0 || !living.contains(use.pid()))

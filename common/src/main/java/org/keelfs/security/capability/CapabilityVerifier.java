@@ -16,7 +16,7 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 public final class CapabilityVerifier {
     private static final CapabilityVerdict EXPIRED = new CapabilityVerdict.Expired();
 
-    /** Each is guarded by itself. Making one costs more than a check. */
+    /** Each Mac is its own lock. Creating a Mac costs more than a check. */
     private volatile Map<Integer, Mac> keys = Map.of();
 
     /** Replaces the keys by those of the last registration or heartbeat. */

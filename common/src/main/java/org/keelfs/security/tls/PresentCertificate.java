@@ -12,7 +12,7 @@ import javax.net.ssl.SSLEngine;
 import javax.net.ssl.X509ExtendedKeyManager;
 import org.jspecify.annotations.Nullable;
 
-/** Shows callers without a certificate that of the server, and that of its authority. */
+/** Shows the certificates of the server and its authority to callers that have none. */
 public final class PresentCertificate extends X509ExtendedKeyManager {
     private static final String ALIAS = "server";
 

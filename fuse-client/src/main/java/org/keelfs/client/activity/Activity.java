@@ -28,7 +28,7 @@ public final class Activity {
     /** Threads to remember, about 300 bytes each. */
     private static final int THREADS_MAX = 4_096;
 
-    /** Above this limit threads are forgotten that did nothing for this time. */
+    /** Above {@link #THREADS_MAX}, threads that were idle for this time are forgotten. */
     private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(30);
 
     /** Counters of one thread of a program. */

@@ -8,7 +8,7 @@ public interface Inspector {
     /**
      * Answers a question that {@link MountInspector#isQuestion} knows. May wait.
      *
-     * @param uid who asks
+     * @param uid of the user that asks
      * @param thread that asks
      */
     byte[] answer(Name question, int uid, int thread);

@@ -73,7 +73,7 @@ public final class MountInspector implements Inspector {
     }
 
     /**
-     * What a process has done since it was first seen.
+     * The operations of a process since it was first seen.
      *
      * @param pid 0: all that have ended
      */

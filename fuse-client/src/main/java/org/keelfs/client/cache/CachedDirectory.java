@@ -22,10 +22,9 @@ import org.keelfs.namespace.EntryRow;
  */
 public final class CachedDirectory {
     /**
-     * Entries to cache of one directory, about 150 bytes each. Of a larger directory these are the
-     * latest ones that the mount heard of: a program that goes through it uses these. If this mount
-     * has seen it grow, a filter tells which names are absent, so that programs add files as fast
-     * as before.
+     * Entries to cache of one directory, about 150 bytes each. A larger directory keeps its latest
+     * entries, which a program that goes through it needs. If this mount has seen the directory
+     * grow, a filter tells which names are absent. So adding files stays fast.
      */
     static final int ENTRIES_MAX = 100_000;
 
@@ -109,12 +108,12 @@ public final class CachedDirectory {
         return knownTo == END;
     }
 
-    /** Whether {@link #find} knows of nearly all absent names that they are absent. */
+    /** Whether {@link #find} recognises nearly all absent names. */
     public synchronized boolean knowsAbsences() {
         return isComplete() || names != null;
     }
 
-    /** Takes a filter, if it has all names up to the position that a lease says is the last. */
+    /** Takes a filter if it has the names of all entries before {@link #nextPosition}. */
     public synchronized void learnNames(long ticket, NameFilter all) {
         if (isGood(ticket)
                 && !dropped

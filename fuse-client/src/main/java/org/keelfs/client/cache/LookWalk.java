@@ -1,9 +1,9 @@
 package org.keelfs.client.cache;
 
 /**
- * A program that needs the leases of a directory's files in their order, such as {@code ls -l} or
- * {@code rm -r}, and how many it should get together. Positions are those of the directory's
- * entries. Pure; guarded by itself.
+ * Decides how many leases to get at once for a program that goes through a directory in order, such
+ * as {@code ls -l} or {@code rm -r}. Positions are those of the directory's entries. Pure; guarded
+ * by itself.
  */
 public final class LookWalk {
     /** The first files are asked for one by one: many programs need no more. */

@@ -5,16 +5,16 @@ import java.util.List;
 import org.keelfs.model.Name;
 
 /**
- * Knows for most names that a directory does not have them. A Bloom filter [1] with two bits for
- * each name: of a directory with a million names, it fails to know one absent name in 70. Guarded
- * by itself.
+ * Recognises most names that are absent from a directory. A Bloom filter [1] with two bits for each
+ * name: of a directory with a million names, it fails to know one absent name in 70. Guarded by
+ * itself.
  *
  * <p>[1] Bloom: Space/time trade-offs in hash coding with allowable errors, 1970.
  */
 public final class NameFilter {
     private static final int BITS = 1 << 24;
 
-    /** Cached entries that take as much memory. */
+    /** A filter takes as much memory as this many cached entries. */
     static final int ENTRIES = BITS / 8 / 250;
 
     private final BitSet bits = new BitSet(BITS);
@@ -39,7 +39,7 @@ public final class NameFilter {
         listedTo = Math.max(listedTo, position);
     }
 
-    /** Whether one absent name in 20 is not known. Removed names stay in the filter. */
+    /** Whether the filter fails for one absent name in 20. Removed names stay in the filter. */
     synchronized boolean isFull() {
         return listed > BITS / 8;
     }

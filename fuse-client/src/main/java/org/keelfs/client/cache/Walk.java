@@ -1,8 +1,8 @@
 package org.keelfs.client.cache;
 
 /**
- * A program on its way through the files of one directory, and how many of them it should get ahead
- * of time. Positions are those of the directory's entries. Pure; guarded by itself.
+ * Decides how many files to read ahead for a program that goes through a directory. Positions are
+ * those of the directory's entries. Pure; guarded by itself.
  */
 public final class Walk {
     /** Files of the first batch. Each further one has twice as many. */

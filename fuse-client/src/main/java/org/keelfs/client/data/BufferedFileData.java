@@ -305,9 +305,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
-    public long untoldSectors(InodeId inode) {
+    public long unreportedSectors(InodeId inode) {
         FilePages file = files.get(inode);
-        return file == null ? 0 : file.untoldSectors();
+        return file == null ? 0 : file.unreportedSectors();
     }
 
     @Override
@@ -339,7 +339,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public void trim(InodeId inode, long from, long to) {
-        // The whole last sector: zeros behind an earlier end may have been dropped from it unsent.
+        // Erase the whole last sector: a truncation may have dropped its unsent zeros.
         long end = RunSplitter.placeEnd(to) << RunSplitter.SECTOR_SHIFT;
         pinned(inode, file -> eraser.punch(file, from, end, deadline()));
     }

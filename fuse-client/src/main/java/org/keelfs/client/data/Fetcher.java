@@ -117,7 +117,7 @@ final class Fetcher {
      * Fetches the missing sectors in front of this place. After a failure the reader that needs a
      * sector fetches it again.
      *
-     * @return completes, always well, when no fetch is in progress any more
+     * @return completes, never with a failure, when no fetch is in progress any more
      */
     CompletableFuture<?> begin(FilePages file, long end) {
         var own = new ArrayList<FetchOp>();

@@ -48,7 +48,7 @@ public interface FileData {
      * Begins to flush small files. One call gets the layouts of all. The caller then flushes each
      * file by itself, and hears of failures there.
      *
-     * @return completes, always well, when these flushes have ended
+     * @return completes, never with a failure, when these flushes have ended
      */
     CompletableFuture<?> flushTogether(Collection<InodeId> inodes);
 
@@ -60,7 +60,7 @@ public interface FileData {
 
     /**
      * Passes on the change in allocated sectors since the last call, for the metadata server.
-     * {@link #untoldSectors} counts the sectors until {@code to} has returned.
+     * {@link #unreportedSectors} counts the sectors until {@code to} has returned.
      */
     void tellAllocatedDelta(InodeId inode, LongConsumer to);
 
@@ -69,7 +69,7 @@ public interface FileData {
      * like delayed allocations in ext4: tar(1) and cp(1) take a file without blocks for a hole. A
      * sector that is overwritten may count twice.
      */
-    long untoldSectors(InodeId inode);
+    long unreportedSectors(InodeId inode);
 
     /**
      * Number of write-backs of the file that have begun, or -1 while one is in progress. A

@@ -296,7 +296,7 @@ final class FilePages {
     }
 
     /** Takes the lock. */
-    long untoldSectors() {
+    long unreportedSectors() {
         try (var _ = lock.hold()) {
             long sectors = allocatedDelta;
             for (PageBlock block : dirtyBlocks.values()) {

@@ -155,7 +155,7 @@ final class Flusher {
     /**
      * Flushes those files together that have less than a block.
      *
-     * @return completes, always well, when their bytes are at the nodes or refused
+     * @return completes, never with a failure, when their bytes are at the nodes or refused
      */
     CompletableFuture<?> flushTogether(List<FilePages> leaving) {
         var due = new ArrayList<FilePages>();

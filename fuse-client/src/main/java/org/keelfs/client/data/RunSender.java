@@ -191,7 +191,8 @@ final class RunSender {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted in write-back");
         } catch (BudgetExceededException e) {
-            throw new FsException(Errno.EIO, "replicas hold all buffers of encrypted runs", e);
+            throw new FsException(
+                    Errno.EIO, "no free send buffer: the storage nodes are too slow", e);
         }
     }
 

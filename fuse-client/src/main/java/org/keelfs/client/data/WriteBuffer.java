@@ -119,7 +119,9 @@ final class WriteBuffer {
         FsException failure = file.schedule.failure;
         throw failure != null
                 ? fullNodesFailure(failure)
-                : new FsException(Errno.EIO, "the write buffer stays full: nodes take nothing");
+                : new FsException(
+                        Errno.EIO,
+                        "the write buffer stays full: the storage nodes accept no writes");
     }
 
     /**

@@ -7,7 +7,10 @@ import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Steps 2 and 3 of a recall (DESIGN, "Leases"): the kernel forgets what the lease covered. */
+/**
+ * Makes the kernel drop the caches that a lease covered: steps 2 and 3 of a recall (DESIGN, "A
+ * lease that changes hands").
+ */
 final class KernelInvalidation {
     private static final Logger LOG = LoggerFactory.getLogger(KernelInvalidation.class);
 

@@ -107,7 +107,7 @@ public final class LeaseReturns {
         session.execute(() -> kernel.invalidateData(inode, 0, 0));
     }
 
-    /** Steps 2 to 4 of a recall (DESIGN, "Leases"). */
+    /** Runs all steps of a recall (DESIGN, "A lease that changes hands"). */
     void giveBack(InodeId inode, LeaseEntry entry) {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
@@ -129,7 +129,7 @@ public final class LeaseReturns {
             if (request == null) {
                 request = prepared(inode, held, keep, entry.generation());
             }
-            if (request != null && isTaken(inode, entry, request)) {
+            if (request != null && trySendReturn(inode, entry, request)) {
                 maybeForget(inode, entry);
                 return;
             }
@@ -157,10 +157,11 @@ public final class LeaseReturns {
     }
 
     /**
-     * Whether the server has taken the lease back. A request that is sent again says the same as
-     * before: only the first look knew what is in doubt.
+     * Sends the return, and tells whether the server has taken the lease back. A retry uses the
+     * same request: the writes in doubt were known only when the request was built.
      */
-    private boolean isTaken(InodeId inode, LeaseEntry entry, ReturnLeaseRequest.Builder request) {
+    private boolean trySendReturn(
+            InodeId inode, LeaseEntry entry, ReturnLeaseRequest.Builder request) {
         ReturnLeaseRequest sent = request.setGeneration(entry.generation()).build();
         var taken = new AtomicBoolean();
         try {

@@ -19,8 +19,8 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
  *
  * <p>{@code onArrival} takes an answer with leases, as for {@link MetadataSession#call}.
  *
- * @param settle run in front of each: what this mount has answered to its programs and not yet sent
- *     has to be at the server before the server is asked
+ * @param settle runs before each read. It sends the commands that this mount has already answered,
+ *     so that the read sees them
  */
 public record NamespaceClient(MetadataSession session, Runnable settle) {
 

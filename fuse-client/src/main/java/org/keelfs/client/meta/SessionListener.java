@@ -6,7 +6,7 @@ import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 
-/** Told what happens to the session; on threads that may wait, where nothing else is said. */
+/** Receives the events of a session. A method may wait, unless its comment forbids it. */
 public interface SessionListener {
     /**
      * A number that grows while this mount writes back. Each renewal reports it: the server does

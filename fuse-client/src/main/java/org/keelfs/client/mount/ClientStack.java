@@ -90,7 +90,7 @@ public final class ClientStack implements AutoCloseable {
     /** Pause between looks at operations that wait. */
     private static final long INSPECTION_NS = 1_000_000_000L;
 
-    /** Time for the server to say for whom the mount waits. */
+    /** Time for the server to name the mounts that block this one. */
     private static final long EXPLAIN_MS = 1_000;
 
     /** Closes the parts, the last opened one first. */
@@ -105,7 +105,7 @@ public final class ClientStack implements AutoCloseable {
     private final MetadataSession session;
 
     /** For calls that must not wait behind those of programs. */
-    private final RpcClient aside;
+    private final RpcClient control;
 
     private final Leases leases;
     private final FileLocks locks;
@@ -142,7 +142,7 @@ public final class ClientStack implements AutoCloseable {
         this.transport = new RpcTransport(tls(), RpcConfig.DEFAULT);
         closers.push(transport::close);
         closers.push(timer::shutdownNow);
-        this.aside =
+        this.control =
                 transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
         this.session = newSession();
         closers.push(session::close);
@@ -332,11 +332,11 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** Asks the server for whom this mount waits. Null: the server does not answer. */
+    /** Asks the server which mounts block this one. Null: the server does not answer. */
     private @Nullable ExplainReply othersInTheWay() {
         try {
             var question = ExplainRequest.newBuilder().setSession(session.id()).build();
-            RpcReply reply = aside.call(RpcMethod.EXPLAIN, question, EXPLAIN_MS).join();
+            RpcReply reply = control.call(RpcMethod.EXPLAIN, question, EXPLAIN_MS).join();
             try {
                 return reply.decode(ExplainReply.parser());
             } finally {
@@ -416,9 +416,12 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    /** {@link org.keelfs.client.vfs.FinalFlush#takeStores}. Gives up after {@value #STORES_S} s. */
-    void takeStores() {
-        var done = blocking.submit(() -> vfs.finalFlush().takeStores());
+    /**
+     * {@link org.keelfs.client.vfs.FinalFlush#flushMappedPages}. Gives up after {@value #STORES_S}
+     * s.
+     */
+    void flushMappedPages() {
+        var done = blocking.submit(() -> vfs.finalFlush().flushMappedPages());
         for (int i = 0; i < STORES_S && !endsWithinASecond(done); i++) {
             LOG.info("Mapped pages are still to be written");
         }
@@ -476,7 +479,7 @@ public final class ClientStack implements AutoCloseable {
                 new CertificateKeeper(
                         this::tls,
                         config.cert(),
-                        CertificateKeeper.over(aside),
+                        CertificateKeeper.over(control),
                         transport,
                         blocking);
         closers.push(keeper::close);

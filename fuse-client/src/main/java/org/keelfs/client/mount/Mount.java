@@ -81,8 +81,7 @@ public final class Mount {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
             mount.start(stack.fileSystem(), stack.inspector());
             Runtime.getRuntime().addShutdownHook(hook);
-            // SIGHUP does not renew the certificate: session and capabilities are bound to the
-            // first one.
+            // SIGHUP only opens the log again. CertificateKeeper renews the certificate.
             DaemonProcess.onHangUp(() -> {});
             onReady.run();
             while (!mount.awaitEnd(POLL)) {
@@ -154,7 +153,7 @@ public final class Mount {
             LOG.warn(
                     "{}; detaching it: programs that still use it will get errors", e.getMessage());
             mount.detach();
-            stack.takeStores();
+            stack.flushMappedPages();
             mount.abort();
         }
     }

@@ -36,8 +36,8 @@ final class SessionLayouts implements LayoutSource {
     }
 
     /**
-     * The server has no layout for a file that it does not know yet. Before a truncation it has the
-     * old one.
+     * First waits until the server knows the files and their truncations. Otherwise it would answer
+     * with no layout, or an old one.
      */
     private LayoutRequest whenKnown(long sessionId, List<LayoutWant> wants) {
         names.awaitKnownToServer(wants.stream().map(want -> new InodeId(want.getInode())).toList());

@@ -243,7 +243,7 @@ public final class NamespaceWriter {
         try {
             return learned(commands, session.submit(encoded(commands), learn));
         } catch (FsException e) {
-            // The server may still do it, for instance after another mount has returned a lease.
+            // The server may still apply the commands, for example after a recall has ended.
             left.set(true);
             throw e;
         }
@@ -273,7 +273,7 @@ public final class NamespaceWriter {
                 .filter(Objects::nonNull);
     }
 
-    /** The caches may have been filled again since the caller left, with the state of before. */
+    /** Drops the changed inodes: their old state may have been cached since the caller gave up. */
     private void forgetChanged(SubmitReply reply) {
         reply.getResultsList().stream()
                 .map(CommandCodec::decode)
@@ -319,7 +319,8 @@ public final class NamespaceWriter {
                 early.accept(Errno.EIO);
                 leftMs = Long.MAX_VALUE;
             } catch (ExecutionException e) {
-                throw new FsException(Errno.EIO, "the server does not do it", e.getCause());
+                throw new FsException(
+                        Errno.EIO, "the metadata server refused every attempt", e.getCause());
             }
         }
     }

@@ -451,7 +451,7 @@ final class ChunkOpener {
             return;
         }
         if (layout.getErrno() == 0 && layout.getEpoch() != chunk.epoch()) {
-            chunk.onPassed(layout.getEpoch());
+            chunk.onLaterEpoch(layout.getEpoch());
         }
     }
 }

@@ -113,8 +113,8 @@ public class OpenChunk {
         session = opened;
     }
 
-    /** The server knows a later epoch. A seal under way meets it at the nodes. */
-    synchronized void onPassed(long later) {
+    /** The server knows a later epoch. A running seal learns this from the nodes. */
+    synchronized void onLaterEpoch(long later) {
         ChunkSession opened = session;
         if (opened != null) {
             opened.onStale(later);
@@ -331,7 +331,7 @@ public class OpenChunk {
 
     /**
      * A node refused the capability, or a round waits for longer than it should. The server may
-     * have given the chunk to other nodes, of which no answer would tell.
+     * have given the chunk to other nodes. Only the server can tell that.
      */
     void askServer() {
         shared.renewal().accept(this);

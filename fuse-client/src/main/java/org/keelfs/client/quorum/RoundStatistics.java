@@ -21,7 +21,7 @@ public final class RoundStatistics {
                     Kind.WRITE, new LatencyHistogram(),
                     Kind.READ, new LatencyHistogram());
 
-    /** Counts a round that begins now when it has ended. */
+    /** Measures a round from now until its end. */
     <T> CompletableFuture<T> timed(Kind kind, CompletableFuture<T> round) {
         long startNs = System.nanoTime();
         return round.whenComplete((_, _) -> of(kind).add(System.nanoTime() - startNs));

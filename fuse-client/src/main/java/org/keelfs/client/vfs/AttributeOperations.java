@@ -251,7 +251,7 @@ final class AttributeOperations {
                             : writer.submitToTheEnd(commands, Call::answerEarly);
             attributes = outcomes.getLast().orThrow().inodeOrThrow();
         } catch (FsException e) {
-            state.putBack(kill); // A second time does no harm.
+            state.putBack(kill); // Clearing the bits twice does no harm.
             throw e;
         } finally {
             state.arrived();
@@ -289,7 +289,7 @@ final class AttributeOperations {
         }
         if (size != null) {
             long old = file.size();
-            boolean sparse = file.hasHoles(data.untoldSectors(state.inode));
+            boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
             // Change the size first: readers check it again after they have read the bytes.
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
@@ -344,7 +344,7 @@ final class AttributeOperations {
             return sectorsMax;
         }
         try {
-            return data.allocated(inode, 0, chunks) - data.untoldSectors(inode);
+            return data.allocated(inode, 0, chunks) - data.unreportedSectors(inode);
         } catch (FsException e) {
             LOG.info("{}: its sectors are not counted: {}", inode, e.getMessage());
             return sectorsMax;

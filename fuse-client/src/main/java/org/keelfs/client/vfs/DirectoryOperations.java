@@ -159,7 +159,7 @@ final class DirectoryOperations {
      */
     private boolean add(InodeId directory, Listed listed, boolean plus, DirectorySink sink) {
         if (!sink.hasRoom(listed.name())) {
-            // A recall of the file would wait for the kernel to learn the attributes.
+            // Check first: after knownEntry, a recall waits for the kernel to get the attributes.
             return false;
         }
         Child child = listed.child();

@@ -226,7 +226,7 @@ final class FileOperations {
             locks.check(handle);
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
-                // The answer must wait until the kernel has dropped the size that it went by.
+                // The answer must wait until the kernel has dropped its old size.
                 call.beforeWait();
             }
             writeLocked(call, state, at, write.source(), write.killSuidGid());

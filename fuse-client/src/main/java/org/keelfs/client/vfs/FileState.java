@@ -76,7 +76,7 @@ final class FileState implements AutoCloseable {
     }
 
     /** Whether a mapped page may have changes that the kernel has not sent yet. Any thread. */
-    boolean mayBeStoredInto() {
+    boolean mayHaveDirtyPages() {
         return pages.areMapped() || (handles.isOpenForWriting() && pages.fills() > 0);
     }
 
@@ -240,16 +240,16 @@ final class FileState implements AutoCloseable {
     /**
      * The server's attributes with the changes that the server does not know yet. Any thread.
      *
-     * @param untoldSectors {@link org.keelfs.client.data.FileData#untoldSectors}, read before this
-     *     call
+     * @param unreportedSectors {@link org.keelfs.client.data.FileData#unreportedSectors}, read
+     *     before this call
      */
-    Attributes overlay(Attributes known, long untoldSectors) {
+    Attributes overlay(Attributes known, long unreportedSectors) {
         long unsent = atimeNs;
         long atime = unsent == 0 ? known.atimeNs() : Math.max(unsent, known.atimeNs());
         OwnedFile file = owned;
         return file == null
                 ? known.withTimes(atime, known.mtimeNs(), known.ctimeNs())
-                : file.overlay(known, atime, untoldSectors, mayBeStoredInto());
+                : file.overlay(known, atime, unreportedSectors, mayHaveDirtyPages());
     }
 
     boolean isIdle() {

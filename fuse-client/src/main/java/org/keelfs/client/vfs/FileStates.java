@@ -130,12 +130,12 @@ final class FileStates {
 
     /** The WRITE lease of a locked file goes back. The server has its size and times. */
     void disown(FileState state) {
-        // This comes first: a reader that misses the size here must see the new number.
+        // Count first: a reader that no longer finds the owned size must see the new count.
         disowned.incrementAndGet();
         state.disown();
     }
 
-    /** How many files went back so far. */
+    /** Number of calls of {@link #disown} so far. */
     long disowned() {
         return disowned.get();
     }

@@ -41,10 +41,7 @@ final class FilesAhead {
     private final LastWalk opens = new LastWalk();
     private final LastWalk changes = new LastWalk();
 
-    /**
-     * The thread that has last made use of files that it got ahead. A race costs a wrong guess at
-     * most.
-     */
+    /** The last thread that used prefetched files. A race costs a wrong guess at most. */
     private static final class LastWalk {
         private static final long NEXT_DIRECTORY_NS = 200_000_000;
 
@@ -201,7 +198,7 @@ final class FilesAhead {
                 && attributes.size() <= FILE_BYTES_MAX;
     }
 
-    /** Null for a file that a program uses now: it does not need this help. */
+    /** Uses the READ lease. Null for a file in use, which needs no read-ahead. */
     private @Nullable LeaseUse use(InodeId inode) {
         return states.ifPresent(inode) == null ? leases.tryUse(inode, LeaseMode.READ, false) : null;
     }

@@ -40,9 +40,9 @@ public final class FinalFlush {
     }
 
     /** Makes the kernel send what programs have stored into mapped pages. */
-    public void takeStores() {
+    public void flushMappedPages() {
         for (FileState state : states.all()) {
-            if (state.mayBeStoredInto()) {
+            if (state.mayHaveDirtyPages()) {
                 kernel.invalidateData(state.inode, 0, 0);
             }
         }

@@ -107,8 +107,7 @@ final class InodeReader {
             if (seen == null) {
                 seen = overlay(fetchOrRemoved(call, inode));
             }
-            // If the lease went back meanwhile, the size may have reached the server behind this
-            // answer.
+            // If the lease was returned meanwhile, the server's answer may lack the last size.
             if (owned == null || owned.equals(ownedOrNull(inode))) {
                 return seen;
             }
@@ -150,7 +149,7 @@ final class InodeReader {
     /** The server's attributes with the changes that the server does not know yet. */
     Attributes overlay(Attributes known) {
         FileState state = states.ifPresent(known.inode());
-        return state == null ? known : state.overlay(known, data.untoldSectors(known.inode()));
+        return state == null ? known : state.overlay(known, data.unreportedSectors(known.inode()));
     }
 
     /**
@@ -185,7 +184,7 @@ final class InodeReader {
         return state != null
                 && (state.handles.isOpenForWriting()
                         || data.isDirty(inode)
-                        || data.untoldSectors(inode) != 0);
+                        || data.unreportedSectors(inode) != 0);
     }
 
     Map<Name, byte[]> xattrs(Call call, InodeId inode) {

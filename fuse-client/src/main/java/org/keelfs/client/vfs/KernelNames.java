@@ -73,7 +73,7 @@ final class KernelNames {
         private boolean expiring;
 
         /** Threads that got ESTALE, and until when their calls count as a second attempt. */
-        private final Map<Integer, Long> sentBack = new HashMap<>();
+        private final Map<Integer, Long> staleRetryUntilNs = new HashMap<>();
 
         /** Removed from the table. */
         private boolean forgotten;
@@ -250,7 +250,7 @@ final class KernelNames {
                         return;
                     }
                     throw new FsException(
-                            Errno.ESTALE, directory + ": the asking call has locked it");
+                            Errno.ESTALE, directory + ": the caller has locked the directory");
                 }
                 try {
                     told.wait(LOOK_MS);
@@ -261,16 +261,16 @@ final class KernelNames {
         }
     }
 
-    /** Whether this thread was sent back. If not, notes that it is now. */
+    /** Whether this thread has just got ESTALE. If not, notes that it gets ESTALE now. */
     private static boolean isSecondAttempt(Directory told, int thread) {
         if (thread == 0) {
             return false; // The kernel itself asks, or a thread of another PID namespace.
         }
         long now = System.nanoTime();
-        told.sentBack.values().removeIf(untilNs -> now - untilNs > 0);
-        Long untilNs = told.sentBack.get(thread);
+        told.staleRetryUntilNs.values().removeIf(untilNs -> now - untilNs > 0);
+        Long untilNs = told.staleRetryUntilNs.get(thread);
         long leftNs = untilNs == null ? COMES_BACK_NS : Math.min(untilNs - now, SECOND_ATTEMPT_NS);
-        told.sentBack.put(thread, now + leftNs);
+        told.staleRetryUntilNs.put(thread, now + leftNs);
         return untilNs != null;
     }
 

@@ -70,8 +70,8 @@ final class OwnedFile {
     }
 
     /**
-     * Number of truncations. A reader with the size of before one and the bytes of after it would
-     * show zeros that were never there, so it must read again. Any thread.
+     * Number of truncations. A reader must read again if the number has changed: the old size with
+     * the new bytes would show zeros that were never there. Any thread.
      */
     int shrinks() {
         return shrinks.get();
@@ -203,12 +203,12 @@ final class OwnedFile {
     /**
      * The server's attributes with the changes that the server does not know yet. Any thread.
      *
-     * @param untoldSectors {@link org.keelfs.client.data.FileData#untoldSectors}, read before this
-     *     call
-     * @param mayBeStoredInto whether the kernel may have pages with unsent changes
+     * @param unreportedSectors {@link org.keelfs.client.data.FileData#unreportedSectors}, read
+     *     before this call
+     * @param mayHaveDirtyPages whether the kernel may have pages with unsent changes
      */
     Attributes overlay(
-            Attributes known, long atimeNs, long untoldSectors, boolean mayBeStoredInto) {
+            Attributes known, long atimeNs, long unreportedSectors, boolean mayHaveDirtyPages) {
         Unsent sentNow = underWay;
         Unsent left = unsent;
         long mtime = Math.max(left.mtimeNs(), sentNow.mtimeNs());
@@ -223,7 +223,7 @@ final class OwnedFile {
                                 mtime != 0 ? mtime : known.mtimeNs(),
                                 Math.max(mtime, known.ctimeNs()));
         return known.isRegular()
-                ? seen.withSize(size, sectorsWith(untoldSectors, mayBeStoredInto))
+                ? seen.withSize(size, sectorsWith(unreportedSectors, mayHaveDirtyPages))
                 : seen;
     }
 
@@ -234,15 +234,15 @@ final class OwnedFile {
     }
 
     /** Whether the file uses less space than its size. */
-    boolean hasHoles(long untoldSectors) {
-        return sectors + untoldSectors < Math.ceilDiv(size, SECTOR);
+    boolean hasHoles(long unreportedSectors) {
+        return sectors + unreportedSectors < Math.ceilDiv(size, SECTOR);
     }
 
-    /** Sectors with the dirty ones, of which at most as many are new as the file has holes. */
-    private long sectorsWith(long untold, boolean mayBeStoredInto) {
+    /** Stored and dirty sectors. The dirty ones count only as far as the file has holes. */
+    private long sectorsWith(long untold, boolean mayHaveDirtyPages) {
         long stored = sectors;
         long holes = Math.max(0, Math.ceilDiv(size, SECTOR) - stored);
         long all = Math.max(0, stored + Math.min(untold, holes));
-        return all == 0 && size > 0 && mayBeStoredInto ? 1 : all;
+        return all == 0 && size > 0 && mayHaveDirtyPages ? 1 : all;
     }
 }

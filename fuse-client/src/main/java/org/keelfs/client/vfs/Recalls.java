@@ -87,8 +87,8 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Whether the size of a file can be sent now. This needs the file's lock, and only under WRITE
-     * no thread with that lock waits for the return of the lease.
+     * Whether the size of a file can be sent now. Sending needs the file's lock. This is safe only
+     * under WRITE: under READ, the thread with the lock may wait for the return of the lease.
      */
     private boolean isOwnedAndStored(InodeId inode) {
         FileState state = states.ifPresent(inode);

@@ -141,7 +141,7 @@ final class SpaceOperations {
             throw new FsException(Errno.EINVAL);
         }
         FileState state = states.ifPresent(inode);
-        if (state != null && state.mayBeStoredInto()) {
+        if (state != null && state.mayHaveDirtyPages()) {
             kernel.invalidateData(inode, 0, 0); // The kernel first sends what programs stored.
         }
         try (LeaseUse _ = reader.use(call, inode, LeaseMode.READ, false)) {

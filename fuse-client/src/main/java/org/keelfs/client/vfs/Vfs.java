@@ -83,7 +83,7 @@ public final class Vfs implements FileSystem {
         this.notifier = notifier;
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
-        var namespace = new NamespaceClient(session, writer::drain);
+        var meta = new NamespaceClient(session, writer::drain);
         this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
         this.states = new FileStates(leases.operationTimeoutMs());
         this.leases = leases;
@@ -91,7 +91,7 @@ public final class Vfs implements FileSystem {
         this.cache = cache;
         this.data = data;
         int chunkBytes = session.volume().getChunkBytes();
-        this.reader = new InodeReader(leases, writer, cache, data, states, namespace, kernelNames);
+        this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         var pins = new Pins(leases, writer, cache, data, states);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
@@ -100,8 +100,7 @@ public final class Vfs implements FileSystem {
                         leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
         this.directories =
-                new DirectoryOperations(
-                        leases, cache, states, namespace, handles, kernelNames, reader);
+                new DirectoryOperations(leases, cache, states, meta, handles, kernelNames, reader);
         this.kept = new KeptFiles(states, pins);
         this.ahead =
                 new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
@@ -122,8 +121,7 @@ public final class Vfs implements FileSystem {
         this.files =
                 new FileOperations(
                         writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
-        this.space =
-                new SpaceOperations(data, states, clock, namespace, kernel, reader, files, sizes);
+        this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
         this.copies =
                 new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
         this.adoption = new Adoption(leases, writer, directories);
@@ -133,7 +131,7 @@ public final class Vfs implements FileSystem {
                         writer,
                         cache,
                         states,
-                        namespace,
+                        meta,
                         kernelNames,
                         reader,
                         ahead,

@@ -145,9 +145,9 @@ public final class MountPoint {
     }
 
     /**
-     * Takes away what processes that are gone have left mounted here. Does not touch the mounts: a
-     * thread of a killed process may still wait in the kernel for an answer, and only the end of
-     * the connection frees it.
+     * Removes the mounts that dead processes have left here. Does not touch the mounts: a thread of
+     * a killed process may still wait in the kernel for an answer, and only the end of the
+     * connection frees it.
      *
      * @throws MountException when it stays mounted
      */

@@ -118,7 +118,7 @@ final class Serving {
         }
     }
 
-    /** Null: nothing that a program waits for, or a lock, which may take any time. */
+    /** Null for requests that no program waits for, and for locks, which may take any time. */
     private static Activity.@Nullable Kind kind(int opcode) {
         return switch (opcode) {
             case Opcode.READ -> Activity.Kind.READ;

@@ -94,22 +94,22 @@ class BufferedFileDataTest {
     @Test
     void dirtySectorsCountAtOnceAndOnlyOnce() {
         write(0, random(1, 40_960), 0);
-        assertEquals(10, data.untoldSectors(FILE));
+        assertEquals(10, data.unreportedSectors(FILE));
         write(4000, random(2, 5000), 40_960);
-        assertEquals(10, data.untoldSectors(FILE));
+        assertEquals(10, data.unreportedSectors(FILE));
         data.flush(FILE);
-        assertEquals(10, data.untoldSectors(FILE));
-        data.tellAllocatedDelta(FILE, _ -> assertEquals(10, data.untoldSectors(FILE)));
-        assertEquals(0, data.untoldSectors(FILE));
+        assertEquals(10, data.unreportedSectors(FILE));
+        data.tellAllocatedDelta(FILE, _ -> assertEquals(10, data.unreportedSectors(FILE)));
+        assertEquals(0, data.unreportedSectors(FILE));
 
         write(0, random(3, 50_000), 40_960);
-        assertEquals(3, data.untoldSectors(FILE));
+        assertEquals(3, data.unreportedSectors(FILE));
         data.truncate(FILE, 50_000, 40_960);
-        assertEquals(0, data.untoldSectors(FILE));
+        assertEquals(0, data.unreportedSectors(FILE));
         data.punch(FILE, 0, 8192);
-        assertEquals(-2, data.untoldSectors(FILE));
+        assertEquals(-2, data.unreportedSectors(FILE));
         write(0, random(4, 4096), 40_960);
-        assertEquals(-1, data.untoldSectors(FILE));
+        assertEquals(-1, data.unreportedSectors(FILE));
     }
 
     @Test

@@ -85,7 +85,7 @@ public final class DirectoryBench {
             }
         }
         try {
-            // Plain directories are no peers: their bars would hide all others.
+            // Leave out local directories: their long bars would make all others too small.
             var chart =
                     new BarChart(
                             directories.keySet().stream()

@@ -85,7 +85,7 @@ public final class ManyFiles {
         start();
         check(to - 1);
         note("restart of everything after kill -9, s", (System.nanoTime() - beganNs) / 1e9);
-        // Otherwise the figures would show the compilers of the new JVMs.
+        // Warm up. Otherwise the figures would measure the JIT compilers of the new JVMs.
         double _ =
                 medianUs(
                         3 * SAMPLES,

@@ -29,7 +29,7 @@ public final class HistoryCheck {
      */
     public HistoryCheck(List<CallLog> logs, List<Loss> losses, int mounts, boolean faulty) {
         this.logs = logs;
-        this.losses = losses.stream().map(loss -> sharpened(loss, logs)).toList();
+        this.losses = losses.stream().map(loss -> withNarrowedLosses(loss, logs)).toList();
         this.mounts = mounts;
         this.faulty = faulty;
     }
@@ -37,7 +37,7 @@ public final class HistoryCheck {
     /**
      * A killed mount has lost its data at the latest when the first program holds the next mount.
      */
-    private static Loss sharpened(Loss loss, List<CallLog> logs) {
+    private static Loss withNarrowedLosses(Loss loss, List<CallLog> logs) {
         if (!loss.killed()) {
             return loss;
         }
@@ -124,11 +124,11 @@ public final class HistoryCheck {
     }
 
     /**
-     * Without reads that saw zeros beside a truncation through the same kernel. What a READ that
-     * the truncation cut short does not bring the kernel fills with zeros, and until the truncation
-     * is answered it goes by the old size (fs/fuse/file.c, fuse_short_read; docs/decisions/0024).
+     * Leaves out reads that saw zeros during a truncation on the same mount. The kernel uses the
+     * old size until the truncation is answered, and fills a short READ with zeros (fs/fuse/file.c,
+     * fuse_short_read; docs/decisions/0024).
      */
-    static List<RecordedCall> untorn(List<RecordedCall> calls) {
+    static List<RecordedCall> withoutTornReads(List<RecordedCall> calls) {
         List<RecordedCall> cuts =
                 calls.stream().filter(call -> call.what().equals("empty")).toList();
         return calls.stream()
@@ -152,7 +152,7 @@ public final class HistoryCheck {
     private @Nullable String check(String object, List<RecordedCall> calls) {
         return switch (object.charAt(0)) {
             case 'l' -> {
-                List<RecordedCall> whole = untorn(calls);
+                List<RecordedCall> whole = withoutTornReads(calls);
                 yield ObjectChecker.check(ListModel.of(RECORD_BYTES, whole), whole, mounts);
             }
             case 's' -> ObjectChecker.check(new SizeModel(), calls, mounts);

@@ -4,27 +4,26 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The calls on the locks of a file as {@link LockModel} takes them: each happens within its time,
- * and beside those of programs stand the losses of mounts, and what calls may have done without
- * having been answered so.
+ * Prepares the lock calls on a file for {@link LockModel}. Each call takes effect between its begin
+ * and its end. Extra calls stand for the losses of mounts, and for effects that no answer has
+ * shown.
  *
- * <p>Locks of a mount that is killed go with its session, at the latest when its successor has one;
- * those of a mount that stood still may have gone, until it knows (docs/decisions/0010). A call
- * that began before and was answered after that may have had its lock twice: in the old session,
- * unnoticed, and again, or refused, in the new one.
+ * <p>A killed mount loses its locks with its session, at the latest when its successor opens one. A
+ * paused mount may have lost its locks without knowing it (docs/decisions/0010). A call that spans
+ * such a loss may get its lock unnoticed in the old session. The new session then grants or refuses
+ * the lock again.
  */
 final class LockHistory {
-    /* A restart of the server loses grants whose answers were not sent. Another program would have to see one in the
-     * moment between: that is not modelled, and would be called wrong.
-     */
+    /* A restart of the server loses grants whose answers were not sent. This is not modelled. If
+     * another program saw such a grant, the check would report an error. */
 
-    /** Kind: it may have happened; its arguments are kind and arguments of the call. */
+    /** Kind: a call that may have happened. The arguments are the call's kind and arguments. */
     static final String MAYBE = "maybe";
 
     /** Kind: a lock that its program was not told of. */
     static final String GHOST = "ghost";
 
-    /** Kind: a waiting conversion gave up what was held. */
+    /** Kind: a waiting conversion released the old lock. */
     static final String DROP = "drop";
 
     /** Kind: the mount loses its locks. */
@@ -34,8 +33,8 @@ final class LockHistory {
     static final String PAUSED = "paused";
 
     /**
-     * The kernel tells a mount late that a handle is closed, and the mount may stand still, or the
-     * server be away: several faults of some seconds each.
+     * A close may take effect this late. The kernel reports it late, and the mount or the server
+     * may be away for several faults of some seconds each.
      */
     private static final long RELEASE_NS = 20_000_000_000L;
 
@@ -48,18 +47,18 @@ final class LockHistory {
         this.losses = List.copyOf(losses);
     }
 
-    /** Whether an object is one of locks. */
+    /** Whether the calls on this object are about locks. */
     static boolean isOfLocks(String object) {
         return object.startsWith("k") || object.startsWith("f");
     }
 
-    /** Losses that end what a dead mount's caches answer. */
+    /** The losses by a kill. Answers from a killed mount's caches do not count. */
     List<Loss> kills() {
         return losses.stream().filter(Loss::killed).toList();
     }
 
     /**
-     * What the model is to be shown.
+     * The calls for the model.
      *
      * @param calls on one file and kind of locks; their life counts kills
      */
@@ -82,7 +81,7 @@ final class LockHistory {
         return all;
     }
 
-    /** Whatever it answered, the handle is gone. */
+    /** A close ends the handle, whatever its answer was. */
     private static RecordedCall closed(RecordedCall call) {
         long ended =
                 call.endedNs() == RecordedCall.NEVER
@@ -101,7 +100,7 @@ final class LockHistory {
                 call.life());
     }
 
-    /** What an answered call may have done beside its answer. */
+    /** Adds the possible effects of a call that its answer does not show. */
     private void addUnseen(RecordedCall call, List<RecordedCall> all) {
         addDrop(call, call.endedNs(), all);
         if (!call.what().equals("convert") && !call.what().equals("lock")) {

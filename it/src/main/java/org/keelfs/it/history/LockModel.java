@@ -32,7 +32,7 @@ public record LockModel(int mounts) implements ObjectModel<LockState> {
         };
     }
 
-    /** It happened or not, but not after its mount or its handle had gone. */
+    /** The states with and without an unseen effect. A lost mount or closed handle has none. */
     private List<LockState> unseen(LockState state, RecordedCall call) {
         RecordedCall cause = call.cause();
         LockState.Held own = state.of(cause.number(0), call.mount());
@@ -127,13 +127,13 @@ public record LockModel(int mounts) implements ObjectModel<LockState> {
             if (free || waits) {
                 return null;
             }
-            // A conversion by flock(2) gives up first.
+            // A conversion by flock(2) releases the old lock first.
             return call.what().equals("convert") ? state.with(without(own, sections)) : state;
         }
         return free ? state.with(with(own, sections, isExclusive(call), false)) : null;
     }
 
-    /** Where it is not there already: then the program knows of it. */
+    /** Adds a lock that its program does not know of. Null if it conflicts, or is held already. */
     private static @Nullable LockState ghost(
             LockState state, LockState.Held own, RecordedCall call) {
         int sections = (int) call.number(1);
@@ -143,7 +143,7 @@ public record LockModel(int mounts) implements ObjectModel<LockState> {
                 : null;
     }
 
-    /** What a conversion gives up before it has what it wants. */
+    /** The state after a conversion has released the old lock, and before it gets the new one. */
     private static @Nullable LockState dropped(
             LockState state, LockState.Held own, RecordedCall call) {
         return holds(own, call) ? null : state.with(without(own, (int) call.number(1)));

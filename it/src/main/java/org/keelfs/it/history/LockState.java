@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Who holds what of a file, and what was written under locks.
+ * The locks of a file, and the values written under them.
  *
  * @param held in the order of owners
  * @param values of the sections' registers
@@ -36,7 +36,7 @@ public record LockState(
                 java.util.Collections.nCopies(mounts, 0));
     }
 
-    /** What an owner holds. */
+    /** The locks of an owner. */
     Held of(long owner, int mount) {
         return held.stream()
                 .filter(each -> each.owner == owner)

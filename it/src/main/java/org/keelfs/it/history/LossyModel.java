@@ -52,7 +52,7 @@ final class LossyModel<S> {
         return state.losses.get(mount - 1) < lossesInAll.get(mount - 1);
     }
 
-    /** All states that there may be after this call; none: it cannot have been answered so. */
+    /** All possible states after this call. Empty when its answer is impossible. */
     Set<State<S>> after(Set<State<S>> states, RecordedCall call) {
         var next = new LinkedHashSet<State<S>>();
         for (State<S> state : states) {
@@ -69,7 +69,7 @@ final class LossyModel<S> {
         if (call.isOpen()) {
             next.add(state);
             if (state.losses.get(call.mount() - 1) > call.life()) {
-                return; // Its mount is no more: it never will.
+                return; // The mount is lost, so the call cannot take effect any more.
             }
         }
         for (S after : model.outcomes(state.now, call)) {

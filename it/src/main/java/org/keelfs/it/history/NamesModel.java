@@ -28,7 +28,7 @@ public final class NamesModel implements ObjectModel<List<Long>> {
     @Override
     public int parts(RecordedCall call) {
         if (call.what().equals("link")) {
-            return (1 << DIRECTORIES) - 1; // Where the file's other names are is not said.
+            return (1 << DIRECTORIES) - 1; // The file's other names may be in any directory.
         }
         int parts = 0;
         for (String name : call.arguments()) {
@@ -124,7 +124,7 @@ public final class NamesModel implements ObjectModel<List<Long>> {
         };
     }
 
-    /** A file, by its number, gets another name; which it had before makes no difference. */
+    /** Gives the file with this number another name. Its other names do not matter. */
     private static @Nullable List<Long> linked(List<Long> state, RecordedCall call) {
         long inode = call.number(0);
         int to = index(call.arguments().get(1));

@@ -14,7 +14,7 @@ public interface ObjectModel<S> {
      * The state after a call.
      *
      * @param call if it is open, it takes effect here, whatever it would have answered
-     * @return null when it cannot have been answered so in this state
+     * @return null when the call's answer is impossible in this state
      */
     @Nullable S after(S state, RecordedCall call);
 

@@ -70,10 +70,9 @@ public record RecordedCall(
     }
 
     /**
-     * Something that the same call may have done, unseen; its first argument is the kind of the
-     * call.
+     * A possible unseen effect of this call. Its first argument is the kind of this call.
      *
-     * @param lossesMax not after more losses of its mount
+     * @param lossesMax the effect is impossible after more losses of the mount
      */
     RecordedCall maybe(String kind, long untilNs, int lossesMax) {
         var with = new java.util.ArrayList<String>();
@@ -83,7 +82,7 @@ public record RecordedCall(
                 mount, worker, kind, object, List.copyOf(with), begunNs, untilNs, 0, "", lossesMax);
     }
 
-    /** The call of which this is something that it may have done. */
+    /** The call from which {@link #maybe} made this effect. */
     RecordedCall cause() {
         return new RecordedCall(
                 mount,

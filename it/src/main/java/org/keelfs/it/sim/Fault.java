@@ -2,7 +2,7 @@ package org.keelfs.it.sim;
 
 import java.util.List;
 
-/** What goes wrong in one step of the safety phase. */
+/** Injects the faults of one step of the safety phase. */
 final class Fault {
     private static final long ISOLATED_MIN_NS = 20_000;
     private static final long ISOLATED_MAX_NS = 200_000;

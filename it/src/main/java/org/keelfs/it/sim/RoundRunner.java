@@ -25,7 +25,7 @@ final class RoundRunner<O> implements RoundEffects<O> {
     private @Nullable O outcome;
 
     /**
-     * @param gate passes what arrives at the endpoint on: now, later (frozen) or never (dead)
+     * @param gate delivers messages to the endpoint: now, later (paused) or never (dead)
      */
     RoundRunner(
             SimCluster cluster,
@@ -53,7 +53,7 @@ final class RoundRunner<O> implements RoundEffects<O> {
         settle();
     }
 
-    /** After an input that its owner gave the round. */
+    /** Sets the timer and passes on the outcome. Call it after each input to the round. */
     void settle() {
         round.invariants();
         arm();

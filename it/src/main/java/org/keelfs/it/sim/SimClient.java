@@ -97,9 +97,9 @@ final class SimClient {
         heartbeat(incarnation);
     }
 
-    // ---- being there: now, later, or never ----
+    // ---- running, paused or dead ----
 
-    /** Passes on what arrives for the present incarnation. */
+    /** Delivers events to the present process of this client, but not to a later one. */
     Consumer<Runnable> gate() {
         int in = incarnation;
         return action -> pass(in, action);
@@ -127,7 +127,8 @@ final class SimClient {
     }
 
     /**
-     * kill -9: what was under way is of unknown outcome; the successor has the old session evicted.
+     * kill -9: running operations have an unknown outcome. The next process asks the server to
+     * evict the old session.
      */
     void crash() {
         cluster.trace("client %d crashes", index);
@@ -153,7 +154,7 @@ final class SimClient {
         start();
     }
 
-    /** At the end of the run: what is still open stays open. */
+    /** At the end of the run, marks the outcome of running operations as unknown. */
     void abandon() {
         running.forEach(o -> o.entries.forEach(cluster.history::unknown));
     }
@@ -174,7 +175,7 @@ final class SimClient {
         }
     }
 
-    /** Runs at the metadata server, and the answer here; each is repeated until it is through. */
+    /** Asks the metadata server. Question and answer are repeated until they arrive. */
     <A> void ask(Consumer<Consumer<A>> question, Consumer<A> answer) {
         var gate = gate();
         var asked = session;
@@ -306,7 +307,7 @@ final class SimClient {
         return operation.kind == SimOperation.Kind.READ ? Mode.READ : Mode.WRITE;
     }
 
-    /** Whether something waits that needs the chunk for writing. */
+    /** Whether a waiting operation needs the chunk for writing. */
     boolean wantsToStore() {
         return mode == Mode.WRITE && pending.stream().anyMatch(o -> o.kind.stores());
     }
@@ -316,7 +317,7 @@ final class SimClient {
         var waiting = List.copyOf(pending);
         pending.clear();
         for (SimOperation operation : waiting) {
-            operation.attempts--; // to wait is no attempt
+            operation.attempts--; // waiting does not count as an attempt
             attempt(operation);
         }
     }
@@ -354,7 +355,7 @@ final class SimClient {
         end(write);
     }
 
-    /** Over; what was not answered is of unknown outcome. */
+    /** Ends an operation. Without an answer its outcome is unknown. */
     void end(SimOperation operation) {
         running.remove(operation);
         if (operation.ended) {
@@ -412,7 +413,7 @@ final class SimClient {
                 });
     }
 
-    /** No new user of the lease; it goes back when the last is done. */
+    /** Accepts no new user of the lease, and returns the lease after its last user. */
     private void leave() {
         if (mode != null && !leaving) {
             leaving = true;

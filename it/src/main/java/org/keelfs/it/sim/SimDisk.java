@@ -5,8 +5,8 @@ import java.util.List;
 import org.keelfs.register.ReplicaRecord;
 
 /**
- * A node's log: what is appended is durable only after a sync, and a crash may take all that is
- * not. A record is there or not, never in part. Positions count records from 1.
+ * A node's log. Records are durable only after a sync, and a crash may lose all others. A record is
+ * there or not, never in part. Positions count records from 1.
  */
 final class SimDisk {
     private final List<ReplicaRecord> log = new ArrayList<>();
@@ -30,7 +30,7 @@ final class SimDisk {
         durable = Math.max(durable, (int) Math.min(position, log.size()));
     }
 
-    /** Power cut: of what was not synced some first part may survive. */
+    /** Power cut: a prefix of the unsynced records may survive. */
     void crash(SimScheduler scheduler) {
         int survive = durable + scheduler.below(log.size() - durable + 1);
         log.subList(survive, log.size()).clear();
@@ -45,7 +45,7 @@ final class SimDisk {
         }
     }
 
-    /** What recovery reads. */
+    /** The records that recovery reads. */
     List<ReplicaRecord> records() {
         return List.copyOf(log);
     }

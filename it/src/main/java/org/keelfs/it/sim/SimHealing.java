@@ -175,7 +175,7 @@ final class SimHealing {
         }
     }
 
-    /** Nodes for a set: the living, as far as they go, in an order that chance gives. */
+    /** A replica set of usable nodes, chosen at random. */
     static ReplicaSet choose(SimCluster cluster, Iterable<NodeId> usable, int count) {
         var candidates = new ArrayList<NodeId>();
         usable.forEach(candidates::add);

@@ -184,9 +184,7 @@ final class SimIo {
         client.again(operation);
     }
 
-    /**
-     * Sends what is in doubt again, then reads anew; without success the read has no answer (R5).
-     */
+    /** Repeats the writes in doubt, then reads again. If they fail, the read fails too (R5). */
     private void settle(SimOperation read, ChunkSession session) {
         if (session.passed() != null) {
             over(read, session);
@@ -326,7 +324,7 @@ final class SimIo {
 
     // ---- epochs ----
 
-    /** Something newer is promised: this session of the chunk is over. */
+    /** A later epoch is promised, so this session of the chunk is over. */
     private void over(SimOperation operation, ChunkSession session) {
         if (session.equals(client.opener().chunk())) {
             inDoubt.clear();

@@ -24,7 +24,7 @@ record SimLayout(
         @Nullable WholeChunk before,
         Membership.@Nullable Origin origin) {
     /**
-     * What the capability for a round says.
+     * The membership in the capability for a round.
      *
      * @param of session of the round, null for a seal
      * @param current whether the session uses this layout

@@ -25,7 +25,7 @@ final class SimLeases implements LeaseEffects {
     /** Margin on the server's side of a lease's term. */
     private static final long MARGIN_NS = 5_000;
 
-    /** A silent session in nobody's way stays for the whole run. */
+    /** A silent session that blocks no other one stays for the whole run. */
     private static final long ABANDON_NS = 1_000_000_000L;
 
     private final SimCluster cluster;
@@ -166,7 +166,7 @@ final class SimLeases implements LeaseEffects {
                 });
     }
 
-    /** Carries out what the table wants, in its order, and sees when the table is due next. */
+    /** Runs the table's effects in order, and schedules its next tick. */
     private void drain() {
         if (draining) {
             return;

@@ -108,7 +108,7 @@ final class SimMetadata implements SimLeases.Port {
         this.fences = cluster.rules.fences(epochs);
         open(HEALER);
         if (options.shared) {
-            // A device is there from the start. Who shares it seals it first (R8).
+            // A device exists from the start. Its first user seals it (R8).
             record(new ChunkChange.Create(file, 0, newEpoch(), 0, new byte[1], cluster.place()));
             var _ = drawForReaders();
         }
@@ -148,7 +148,7 @@ final class SimMetadata implements SimLeases.Port {
         return Stream.of(chunkOf(file), chunkOf(clone)).filter(Objects::nonNull).toList();
     }
 
-    /** A chunk that lacks a node, or any. */
+    /** A chunk that lacks a node, else a random one. */
     @Nullable ChunkRow chunkToMove() {
         var chunks = chunks();
         return chunks.stream()
@@ -254,7 +254,7 @@ final class SimMetadata implements SimLeases.Port {
                 whenForced(() -> onRecorded(request, rows));
             }
             case WAIT -> {
-                // The table returns it later.
+                // The table returns the request later.
             }
         }
     }
@@ -271,7 +271,7 @@ final class SimMetadata implements SimLeases.Port {
         return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin);
     }
 
-    /** What a copy begins with while it is not recorded OPEN. */
+    /** The origin of a copy that is not recorded OPEN. */
     Membership.@Nullable Origin originOf(ChunkRow row) {
         var from = Copies.originOf(tables, row);
         return from == null
@@ -296,7 +296,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /**
-     * Seals under way are forgotten, and what was not answered is asked again. All sessions reclaim
+     * Seals under way are forgotten, and unanswered requests are repeated. All sessions reclaim
      * their leases at once.
      */
     void restart() {
@@ -340,7 +340,7 @@ final class SimMetadata implements SimLeases.Port {
                 () -> reply.accept(false));
     }
 
-    /** The other file gives up what it cloned. */
+    /** The other file drops its cloned chunk. */
     void dropClone() {
         empty(clone, _ -> {});
     }
@@ -383,7 +383,7 @@ final class SimMetadata implements SimLeases.Port {
                 });
     }
 
-    /** Has nodes forget what nothing refers to. */
+    /** Orders the nodes to delete chunks without references, after a fence where needed. */
     private void collect() {
         for (GarbageRow garbage : tables.garbageAfter(0, Integer.MAX_VALUE)) {
             var id = garbage.chunk();
@@ -408,7 +408,7 @@ final class SimMetadata implements SimLeases.Port {
         }
     }
 
-    /** Tells a node at its next heartbeat, until it was up to hear it. */
+    /** Orders a node to drop a chunk. Repeats the order each heartbeat until the node gets it. */
     private void order(NodeId node, ChunkId gone, long epoch, boolean tombstone) {
         cluster.scheduler.after(
                 cluster.scheduler.between(0, HEARTBEAT_NS),
@@ -453,8 +453,8 @@ final class SimMetadata implements SimLeases.Port {
     // ---- replica sets (R9) ----
 
     /**
-     * Has the healer change the set, to one without dead nodes or to any other. Sessions keep their
-     * leases.
+     * Asks the healer to change the set, to one without dead nodes or to any other. Sessions keep
+     * their leases.
      */
     void wantChange() {
         if (!changing) {
@@ -478,7 +478,7 @@ final class SimMetadata implements SimLeases.Port {
         layouts.endChange(row).forEach(this::goOn);
     }
 
-    /** Whether no change is due, and no member was given the chunk back without its contents. */
+    /** Whether all members can vote: no change of the set, no unopened copy, no tombstone. */
     boolean allVote() {
         var row = chunk();
         return !changing

@@ -22,7 +22,7 @@ final class SimNetwork {
     private final TreeSet<Integer> isolated = new TreeSet<>();
 
     /** Endpoints that do not reach the metadata server. */
-    private final TreeSet<Integer> unled = new TreeSet<>();
+    private final TreeSet<Integer> cutFromMetadata = new TreeSet<>();
 
     private final TreeSet<Long> slow = new TreeSet<>();
     private final TreeMap<Long, ArrayDeque<Runnable>> connections = new TreeMap<>();
@@ -46,26 +46,26 @@ final class SimNetwork {
     void heal() {
         calm = true;
         isolated.clear();
-        unled.clear();
+        cutFromMetadata.clear();
     }
 
     /**
-     * @param wholly whether it reaches no node either, but only the metadata server
+     * @param wholly true: cut off from all endpoints; false: only from the metadata server
      */
     void isolate(int endpoint, boolean wholly) {
-        (wholly ? isolated : unled).add(endpoint);
+        (wholly ? isolated : cutFromMetadata).add(endpoint);
     }
 
     void join(int endpoint) {
         isolated.remove(endpoint);
-        unled.remove(endpoint);
+        cutFromMetadata.remove(endpoint);
     }
 
     boolean cut(int from, int to) {
         return isolated.contains(from)
                 || isolated.contains(to)
-                || (to == SimMetadata.ENDPOINT && unled.contains(from))
-                || (from == SimMetadata.ENDPOINT && unled.contains(to));
+                || (to == SimMetadata.ENDPOINT && cutFromMetadata.contains(from))
+                || (from == SimMetadata.ENDPOINT && cutFromMetadata.contains(to));
     }
 
     /** A message that may get lost. */

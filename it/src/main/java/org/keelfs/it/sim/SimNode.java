@@ -92,7 +92,7 @@ final class SimNode {
                 () -> {
                     if (up && life == incarnation) {
                         register.onCopy(_ -> {}, install, false, effects());
-                        if (up) { // an answer may have been its last act
+                        if (up) { // the node may have crashed after an answer
                             carryOut(request, membership, reply);
                         }
                     }
@@ -165,7 +165,7 @@ final class SimNode {
         }
     }
 
-    /** An answer leaves; at times it is the last thing that the node does. */
+    /** Sends an answer. Sometimes the node crashes right afterwards. */
     private void leave(Runnable answer) {
         if (!up) {
             return;

@@ -79,14 +79,14 @@ final class SimOpener {
         cloning = null;
     }
 
-    /** What the capability for a round of this session says. */
+    /** The membership in the capability for a round of this session. */
     Membership membership(@Nullable ChunkSession of) {
         return layout == null
                 ? new Membership(true, 0, 0, null)
                 : layout.membership(of, of == null || of.equals(chunk));
     }
 
-    /** Whether the chunk is not known, or only as readers have it. */
+    /** Whether the chunk must be opened before this operation. */
     boolean isNeeded(SimOperation operation) {
         if (operation.kind.stores()) {
             return chunk == null || chunk.grant().mode() == Mode.READ;
@@ -94,17 +94,17 @@ final class SimOpener {
         return operation.kind == SimOperation.Kind.READ && chunk == null && !absent;
     }
 
-    /** Opens the chunk for what waits. */
+    /** Opens the chunk for the waiting operations. */
     void open() {
         ask(false, client.wantsToStore() ? Use.CHANGE : Use.READ);
     }
 
-    /** The epoch that is known has to end. */
+    /** Opens the chunk in a fresh epoch. */
     void openAnew() {
         ask(true, client.wantsToStore() ? Use.CHANGE : Use.READ);
     }
 
-    /** Has the chunk sealed in an epoch in which nobody writes it, and then cloned. */
+    /** Seals the chunk in an epoch without a writer, and then clones it. */
     void cloneChunk(SimOperation operation) {
         cloning = operation;
         forget();

@@ -121,8 +121,8 @@ public final class SimOptions {
         o.deadlineNs = 25_000 + random.nextInt(175_000);
         o.copyPercent = sometimes(random, 40);
         o.copyPercent = o.shared ? 0 : o.copyPercent;
-        // Sharers bring up no replica that missed the seal. If a sealed one turned mute then, a
-        // majority could be missing.
+        // In SHARED mode no client repairs a replica that missed the seal. If a sealed replica then
+        // became mute, the majority could be lost.
         o.oldCopyPercent = o.shared ? 0 : sometimes(random, 15);
         return o;
     }

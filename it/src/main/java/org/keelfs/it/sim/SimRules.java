@@ -30,8 +30,8 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.replicaset.CatchUp;
 
 /**
- * The decisions of a simulated cluster that a broken variant changes, each right as it stands here.
- * What the machines decide is changed by giving out a subclass of the machine.
+ * The correct decisions of a simulated cluster. A mutant overrides one of them. To change the
+ * decision of a machine, the mutant returns a subclass of this machine.
  */
 public class SimRules {
     /** A few rounds; longer than any deadline of the swarm. */
@@ -101,13 +101,13 @@ public class SimRules {
         return reply;
     }
 
-    /** What a round sends; the answer is given to the round as one to its own request. */
+    /** The request that is really sent. The round takes the answer for that of its own request. */
     public RegisterRequest sent(
             Round<?> round, @Nullable ChunkSession session, RegisterRequest request) {
         return request;
     }
 
-    /** Whom a read asks. */
+    /** The replicas that a read asks. */
     public List<NodeId> sources(ReadPlan.Part part, ReplicaSet set) {
         return part.sources();
     }
@@ -123,7 +123,7 @@ public class SimRules {
         return new LayoutRules(SEAL_TIMEOUT_NS);
     }
 
-    /** What the log does with a change. */
+    /** Applies a change to the tables, as the log does. */
     public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
         return change.apply(tables);
     }

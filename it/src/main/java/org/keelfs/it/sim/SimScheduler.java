@@ -3,9 +3,7 @@ package org.keelfs.it.sim;
 import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 
-/**
- * Virtual time, a seeded source of chance, and the events to come. Everything in a run hangs on it.
- */
+/** Virtual time, seeded random numbers, and the queue of events. These decide a whole run. */
 final class SimScheduler {
     private final PriorityQueue<Event> events = new PriorityQueue<>();
     private final SplittableRandom random;
@@ -74,12 +72,12 @@ final class SimScheduler {
         return random.nextLong(from, to + 1);
     }
 
-    /** True this often. */
+    /** True with this probability, in percent. */
     boolean chance(int percent) {
         return percent > 0 && random.nextInt(100) < percent;
     }
 
-    /** True this often, for what is rare. */
+    /** True with this probability, per mille. */
     boolean perMille(int perMille) {
         return perMille > 0 && random.nextInt(1000) < perMille;
     }

@@ -3,7 +3,7 @@ package org.keelfs.it.sim;
 import org.keelfs.it.sim.SimOperation.Kind;
 import org.keelfs.model.SectorRun;
 
-/** What clients do. */
+/** Chooses the operations of clients. */
 final class Workload {
     private Workload() {}
 
@@ -13,7 +13,7 @@ final class Workload {
         var scheduler = cluster.scheduler;
         int first = scheduler.below(options.sectors);
         var run = new SectorRun(first, 1 + scheduler.below(options.sectors - first));
-        boolean calm = cluster.healed(); // what comes last should be looked at
+        boolean calm = cluster.healed(); // after the healing, reads check the last state
         int roll = calm ? 100 : scheduler.below(100);
         for (Kind kind : Kind.values()) {
             int share = share(options, kind);

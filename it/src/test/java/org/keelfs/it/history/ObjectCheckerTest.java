@@ -157,8 +157,9 @@ class ObjectCheckerTest {
         }
 
         private @Nullable String checkUntorn() {
-            List<RecordedCall> untorn = HistoryCheck.untorn(calls);
-            return ObjectChecker.check(ListModel.of(16, untorn), untorn, MOUNTS);
+            List<RecordedCall> withoutTornReads = HistoryCheck.withoutTornReads(calls);
+            return ObjectChecker.check(
+                    ListModel.of(16, withoutTornReads), withoutTornReads, MOUNTS);
         }
 
         @Test

@@ -7,7 +7,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.RowRepair;
 
 /**
- * Something that is wrong.
+ * A mistake that a check has found.
  *
  * @param inode the file or directory, or null
  * @param chunk the chunk, or null
@@ -20,7 +20,7 @@ record Finding(
         @Nullable ChunkId chunk,
         String detail,
         @Nullable RowRepair repair) {
-    /** What is wrong. */
+    /** The kind of mistake. */
     enum Kind {
         /** A name of an inode that does not exist, or is of another type. */
         DANGLING_NAME,

@@ -30,7 +30,7 @@ final class FindingPaths {
     private final TableCheck.Steps steps;
     private final Map<InodeId, Link> links = new HashMap<>();
 
-    /** The files of chunks that are not, or not only, in the file that they were made for. */
+    /** The files of chunks that were cloned, or that left their first file. */
     private final Map<ChunkId, Set<InodeId>> files = new HashMap<>();
 
     /** One name of an inode. */
@@ -100,7 +100,7 @@ final class FindingPaths {
         }
     }
 
-    /** The paths of what is wrong, with commas; empty for the tables as a whole. */
+    /** The paths of a finding, with commas. Empty for a finding about the tables as a whole. */
     String of(Finding finding) {
         ChunkId chunk = finding.chunk();
         Set<InodeId> found = chunk == null ? null : files.get(chunk);

@@ -98,7 +98,7 @@ public final class Fsck {
             }
             report = new Report(parts.clock().wallNs(), parts.clock());
             last = report;
-            catchUp.cancel(true); // It begins anew afterwards.
+            catchUp.cancel(true); // The catch-up begins again after the check.
             thread.execute(
                     new CheckRun(parts, report, request.getRepair(), request.getFromOneReplica()));
         } else if (report == null || report.run() != request.getRun()) {

@@ -40,7 +40,7 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
         try {
             check.run(this::concerns, this::mend);
         } catch (CancellationException | InterruptedException _) {
-            return; // The nodes are still due.
+            return; // The nodes will be compared later.
         } catch (RuntimeException e) {
             LOG.warn("Comparing the replicas of {} has failed. The next try is in a day", nodes, e);
         }

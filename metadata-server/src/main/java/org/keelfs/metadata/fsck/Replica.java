@@ -4,7 +4,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
 
 /**
- * What one member of a replica set has of a chunk.
+ * The state of one replica of a chunk.
  *
  * @param sealed the last epoch in which it was sealed
  * @param digest over the versions of its sectors
@@ -23,7 +23,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         /** An administrator has removed the node. */
         REMOVED("was removed");
 
-        /** What a message says of the node. */
+        /** The words for this state in a message. */
         final String text;
 
         State(String text) {
@@ -40,7 +40,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         return state == State.VOTES;
     }
 
-    /** Whether the replica is lost for good. Silence never says so. */
+    /** Whether the replica is lost for ever. A silent replica does not count as lost. */
     boolean isLost() {
         return state == State.DAMAGED || state == State.REMOVED;
     }

@@ -40,7 +40,7 @@ final class ReplicaCheck {
     private final ReplicaQuery query;
     private final TableCheck.Steps steps;
 
-    /** Takes chunks that something is wrong with. */
+    /** Receives the verdicts on bad chunks. */
     interface Chunks {
         void accept(List<Verdict> found) throws InterruptedException;
     }
@@ -52,7 +52,7 @@ final class ReplicaCheck {
         this.steps = steps;
     }
 
-    /** Looks at all chunks that this holds for, and tells in parts what is wrong. */
+    /** Checks all chunks that pass the filter, and reports the bad ones in batches. */
     void run(Predicate<ChunkRow> filter, Chunks out) throws InterruptedException {
         List<Verdict> suspects = new ArrayList<>();
         long last = 0;
@@ -75,7 +75,7 @@ final class ReplicaCheck {
         out.accept(confirm(suspects));
     }
 
-    /** Looks at the same chunks several times. Returns what stays wrong in the same way. */
+    /** Checks the same chunks several times. Returns the verdicts that stay the same. */
     List<Verdict> confirm(List<Verdict> suspects) throws InterruptedException {
         List<Verdict> before = suspects;
         List<Verdict> bad = List.of();
@@ -111,7 +111,7 @@ final class ReplicaCheck {
         if (rows.isEmpty()) {
             return List.of();
         }
-        // The nodes promise the epochs that they are asked in.
+        // A query makes the nodes promise its epoch, so force the log first.
         var _ = log.forceRead().join();
         List<List<Replica>> replicas =
                 CompletableFuture.completedFuture(rows)
@@ -124,7 +124,7 @@ final class ReplicaCheck {
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
             Verdict verdict = Verdict.of(row, replicas.get(i), () -> isWritten(row));
-            // In a new epoch the nodes refuse the question. A deleted chunk has none.
+            // Skip chunks that were deleted or got a new epoch: nodes may have refused the query.
             if (verdict != null && Objects.equals(epochs.get(row.id()), row.epoch())) {
                 bad.add(verdict);
             }

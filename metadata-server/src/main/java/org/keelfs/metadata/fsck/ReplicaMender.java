@@ -10,7 +10,7 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.model.ChunkId;
 
-/** Has bad replicas mended, and looks whether that helped. Confined to the check's thread. */
+/** Orders repairs of bad replicas, and checks the result. Confined to the check's thread. */
 final class ReplicaMender {
     /** Chunks that are mended at a time. */
     private static final int MENDED_MAX = 8;
@@ -23,7 +23,7 @@ final class ReplicaMender {
     private final ReplicaRepair repair;
     private final TableCheck.Steps steps;
 
-    /** What became of the last attempt to mend a chunk. */
+    /** The result of the last attempt to mend each chunk. */
     private final Map<ChunkId, String> notes = new HashMap<>();
 
     ReplicaMender(
@@ -34,7 +34,7 @@ final class ReplicaMender {
         this.steps = steps;
     }
 
-    /** Returns what is wrong afterwards. The healer may repair the same chunks meanwhile. */
+    /** Returns the verdicts that remain. The healer may repair the same chunks meanwhile. */
     List<Verdict> mend(List<Verdict> found) throws InterruptedException {
         List<Verdict> left = found;
         int idle = 0;
@@ -52,7 +52,7 @@ final class ReplicaMender {
         return left;
     }
 
-    /** What became of the repair, or empty. */
+    /** The result of the repair, or empty. */
     String note(Verdict verdict) {
         return notes.getOrDefault(verdict.row().id(), "");
     }

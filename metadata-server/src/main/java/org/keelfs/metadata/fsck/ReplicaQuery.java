@@ -70,7 +70,7 @@ final class ReplicaQuery {
             for (NodeId node : row.replicas().nodes()) {
                 State state = state(node);
                 if (state == State.UNANSWERED && row.origin() != null) {
-                    // A copy that was never OPEN: a question would keep its contents out.
+                    // The copy was never OPEN. A query would stop the node from copying the origin.
                     state = State.VOTES;
                 }
                 replicas.add(Replica.of(node, state));

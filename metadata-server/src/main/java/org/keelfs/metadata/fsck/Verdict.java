@@ -82,7 +82,7 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         return before != null && bad.stream().anyMatch(before.bad::contains);
     }
 
-    /** Whether the server knows this by itself, so that no second look is needed. */
+    /** Whether all bad replicas are on silent or removed nodes. These need no second check. */
     boolean isKnown() {
         return bad.stream()
                 .map(Replica::state)
@@ -98,7 +98,7 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
      * For the report.
      *
      * @param names of the nodes
-     * @param note what became of the repair, or empty
+     * @param note the result of the repair, or empty
      */
     Finding finding(Map<NodeId, String> names, String note) {
         var detail = new StringJoiner(", ", row.id() + ": ", note.isEmpty() ? "" : "; " + note);

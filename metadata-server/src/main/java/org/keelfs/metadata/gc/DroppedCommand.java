@@ -10,11 +10,12 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
 
 /**
- * A node has deleted these chunks durably, or was removed. The last node's report ends the garbage.
+ * A node has deleted these chunks durably, or was removed. The last node's report deletes a chunk's
+ * garbage row.
  */
 public record DroppedCommand(NodeId node, List<ChunkId> chunks)
         implements MetadataCommand<Integer> {
-    /** Returns the number of rows that ended. */
+    /** Returns the number of deleted rows. */
     @Override
     public Integer apply(Tables tables) {
         int ended = 0;

@@ -294,7 +294,7 @@ public final class NodeTable {
         return lost;
     }
 
-    /** For a message: where the node is, and what it lets the receiver do with a chunk. */
+    /** A replica for a message: the node's address, and the receiver's capability there. */
     public Replica describe(NodeId id, SignedCapability capability, long nowNs) {
         var replica =
                 Replica.newBuilder()

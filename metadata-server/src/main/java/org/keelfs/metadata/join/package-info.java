@@ -1,4 +1,4 @@
-/** Machines that join the cluster: invitations, and certificates for who has one. */
+/** Machines that join the cluster: their invitations and certificates. */
 @NullMarked
 package org.keelfs.metadata.join;
 

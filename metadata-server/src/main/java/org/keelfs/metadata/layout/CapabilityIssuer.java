@@ -37,7 +37,7 @@ public final class CapabilityIssuer {
      *
      * @param origin of a copy: the frozen chunk that its replicas begin with; null: none
      * @param session 0 for the metadata server itself
-     * @param certificate SHA-256 of the holder's certificate
+     * @param certificate SHA-256 of role and name in the holder's certificate
      */
     public ByteString describe(
             ChunkRow row,

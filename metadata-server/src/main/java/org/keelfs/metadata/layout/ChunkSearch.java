@@ -11,9 +11,9 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 
-/** A want that looks for chunks instead of asking for one. Pure. */
+/** Answers requests that list the chunks of a file instead of asking for a layout. Pure. */
 final class ChunkSearch {
-    /** Times {@code find} looks further when all it saw is being removed: some milliseconds. */
+    /** Pages that {@code find} reads while it sees only removed chunks: some milliseconds. */
     private static final int LOOKS_MAX = 16;
 
     private ChunkSearch() {}
@@ -23,8 +23,8 @@ final class ChunkSearch {
     }
 
     /**
-     * Indexes of the chunks from the want's on; fewer than asked for: there are no more. Among as
-     * many as asked for there may be some that a removal has taken: their layouts say absent.
+     * Indexes of the chunks from the wanted index on. A short list means that there are no more. A
+     * full list may include removed chunks, whose layouts say "absent".
      */
     static List<Long> find(Tables tables, LayoutWant want) {
         InodeId inode = new InodeId(want.getInode());
@@ -43,10 +43,10 @@ final class ChunkSearch {
     }
 
     /**
-     * Why it is not answered; null where it is. With a lease what there is stays, and nothing comes
-     * that its holder does not know of.
+     * The reason to refuse a search, or null. A search needs a lease, so that no other session adds
+     * or removes chunks.
      *
-     * @param wants of the request, as if each looked for so many
+     * @param wants number of wants in the request; each counts as large as this one
      */
     static @Nullable Errno refusal(LayoutWant want, int wants, LeaseState lease) {
         long asked = Integer.toUnsignedLong(want.getFind()) * wants;

@@ -45,8 +45,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers layout requests. The {@link LayoutTable} decides; what is new is recorded in one record
- * for the whole request, and forced before the answer leaves. Confined to the service's executor.
+ * Answers layout requests. The {@link LayoutTable} decides. All changes of a request are one
+ * record, which is forced before the answer leaves. Confined to the service's executor.
  */
 public final class Layouts {
     private static final Logger LOG = LoggerFactory.getLogger(Layouts.class);
@@ -91,7 +91,7 @@ public final class Layouts {
      * The session that requests a layout.
      *
      * @param volume that it mounts
-     * @param certificate SHA-256 of its certificate, 32 bytes
+     * @param certificate SHA-256 of role and name in its certificate, 32 bytes
      */
     public record Asker(SessionId session, int volume, ByteString certificate) {}
 
@@ -144,7 +144,7 @@ public final class Layouts {
 
     private void begin(Work work) {
         if (leases.isReclaiming(work.session())) {
-            // Told to ask again, the session would do so all the time.
+            // Wait until the leases are reclaimed. EAGAIN would make the mount ask in a loop.
             parked.add(work);
         } else if (work.wants.stream().anyMatch(ChunkSearch::isOne)) {
             int count = work.wants.size();
@@ -170,7 +170,7 @@ public final class Layouts {
                 case ANSWER -> answer(work);
                 case RECORD -> record(work);
                 case WAIT -> {
-                    // The table returns it later.
+                    // The table returns the request later.
                 }
             }
         } catch (RuntimeException e) {
@@ -292,7 +292,7 @@ public final class Layouts {
         return table.beginChange(row);
     }
 
-    /** Draws a fresh epoch for a change of the chunk's replica set. Nobody may use it yet. */
+    /** Draws a fresh epoch for a change of the chunk's replica set. No session may use it yet. */
     public CompletableFuture<ChunkRow> drawForChange(ChunkRow row) {
         return forced(new ChunkChange.Fence(row.id(), epochs.draw()));
     }
@@ -327,7 +327,7 @@ public final class Layouts {
         table.endChange(row).forEach(this::goOn);
     }
 
-    /** A writer returns leases, and says what is at the nodes. One record takes all of that. */
+    /** A writer returns leases. Records their hand-overs and trim bounds in one log record. */
     public void onWritten(SessionId writer, List<ReturnLeaseRequest> returns) {
         List<WholeChunk> given =
                 returns.stream()
@@ -337,7 +337,7 @@ public final class Layouts {
         List<ChunkChange> changes = new ArrayList<>(given.size() + returns.size());
         given.forEach(whole -> changes.add(new ChunkChange.HandOver(whole, writer.value())));
         for (ReturnLeaseRequest written : returns) {
-            // The bound falls only together with a hand-over. An idle holder costs no command.
+            // Lower the trim bound only with a hand-over, so an idle holder costs no command.
             if (written.getTrimmed() && written.getHandOversCount() > 0) {
                 changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));
             }
@@ -357,7 +357,7 @@ public final class Layouts {
         }
     }
 
-    /** Goes on with what waited for a session to reclaim. */
+    /** Retries the requests that wait until their session has reclaimed its leases. */
     public void tick() {
         table.onTick(clock.nanoTime());
         List<Work> waiting = parked;

@@ -1,4 +1,4 @@
-/** Which epoch a session uses a chunk in, who seals it, and where its replicas are. */
+/** Drives the layout table: epochs, sealers and replicas of chunks. */
 @NullMarked
 package org.keelfs.metadata.layout;
 

@@ -71,7 +71,7 @@ public final class Neighbours {
         return place == null ? null : place.directory();
     }
 
-    /** A mount waits for another one's lease. Returns what it will need next. */
+    /** A mount waits for another mount's lease. Returns the leases that it will need next. */
     List<LeaseNeed> onWait(SessionId session, LeaseNeed need, long nowNs) {
         Place place = places.get(need.inode());
         if (place == null) {
@@ -83,7 +83,7 @@ public final class Neighbours {
         if (before != null && !before.isRecent(nowNs)) {
             before = null;
         }
-        // Two mounts that take turns with a file do not walk.
+        // Repeated waits for the same file are no walk through the directory.
         boolean goesOn = before != null && position > Math.max(before.position(), before.end());
         List<EntryRow> next =
                 goesOn

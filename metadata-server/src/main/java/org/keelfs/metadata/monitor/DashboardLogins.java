@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
- * Who may use the dashboard. A token in a link works once, and becomes a cookie. A restart of the
+ * The logins of the dashboard. A token in a link works once, and becomes a cookie. A restart of the
  * server ends all logins, and a revocation those of the certificate's holder. Thread-safe.
  */
 final class DashboardLogins {

@@ -138,7 +138,9 @@ public final class Monitor implements Runnable, AutoCloseable {
                         json.writeValueAsBytes(alerts.told()),
                         "rw-------");
             } catch (IOException e) {
-                LOG.warn("After a restart alerts come again: {}", e.getMessage());
+                LOG.warn(
+                        "Cannot save the sent alerts; a restart will repeat them: {}",
+                        e.getMessage());
             }
         }
         for (Alert alert : due) {

@@ -119,7 +119,7 @@ public final class Healer {
                 || nodes.haveLostPartOf(row.id(), row.replicas());
     }
 
-    /** Has spare replicas deleted as soon as the members have all sectors again. */
+    /** Orders the deletion of spare replicas once the members have all sectors again. */
     private void dropSpares() {
         for (ChunkId chunk : List.copyOf(spares.keySet())) {
             ChunkRow row = log.read(tables -> tables.chunk(chunk));
@@ -224,15 +224,15 @@ public final class Healer {
     }
 
     /** Disks get equally full without haste. */
-    private int movesMax(HealingRound.Wish wish) {
+    private int movesMax(HealingRound.PendingMove wish) {
         return wish.urgency() == MoveChooser.FILL
                 ? (living.size() + 1) / 2
                 : MOVES_PER_NODE * living.size();
     }
 
     /**
-     * A lost store whose node has begun another one is removed when it has no chunk left. The walk
-     * that has just ended found none, and it gets none.
+     * Removes lost stores that have no chunk left and whose node runs a newer store. The last walk
+     * found no chunk there, and a lost store gets no new ones.
      */
     private void forgetReplacedStores(long nowNs) {
         for (NodeId id : leaving) {
@@ -253,7 +253,7 @@ public final class Healer {
     private void begin(ChunkId chunk, MoveChooser chooser, long nowNs) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
         if (row == null || chooser.urgency(row.replicas()) >= MoveChooser.NONE) {
-            return; // It was deleted, or the reason is over.
+            return; // The chunk was deleted, or need not move any more.
         }
         List<NodeId> members = row.replicas().nodes().stream().filter(living::contains).toList();
         if (members.size() < row.replicas().majority()) {
@@ -266,9 +266,9 @@ public final class Healer {
             move(row, chooser);
             return;
         }
-        round.comeBack();
+        round.retrySoon();
         if (!waits && row.origin() != null) {
-            // Its origin is on the same nodes, and waits for this.
+            // Open the copy. Its origin is on the same nodes, and cannot move before that.
             var open = Reseal.open(row.replicas(), members.getFirst());
             run(chunk, driver.change(row, open, bytesPerSecond), false);
         }
@@ -282,7 +282,7 @@ public final class Healer {
             }
             return;
         }
-        round.comeBack();
+        round.retrySoon();
         progress.begin(clock.nanoTime());
         nodes.notePlaced(new ReplicaSet(List.of(move.target())));
         var reseal = Reseal.move(row.replicas(), move.out(), move.target());
@@ -298,7 +298,7 @@ public final class Healer {
     public CompletableFuture<Long> mend(ChunkRow row, Reseal reseal) {
         if (moving.contains(row.id())) {
             return CompletableFuture.failedFuture(
-                    new FsException(Errno.EAGAIN, "it is on its way to another node"));
+                    new FsException(Errno.EAGAIN, "the chunk is being moved"));
         }
         var order = driver.change(row, reseal, bytesPerSecond == 0 ? NO_LIMIT : bytesPerSecond);
         run(row.id(), order, false);
@@ -306,8 +306,9 @@ public final class Healer {
     }
 
     /**
-     * Has a node restore the damaged sectors of its replica from the other replicas, and from those
-     * that nodes outside of the set still have. The node takes only the very versions that it lost.
+     * Orders a node to restore the damaged sectors of its replica from the other replicas, and from
+     * those that nodes outside of the set still have. The node takes only the very versions that it
+     * lost.
      */
     public void restore(NodeId node, ChunkId chunk) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));

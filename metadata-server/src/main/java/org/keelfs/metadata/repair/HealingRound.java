@@ -13,7 +13,7 @@ import org.keelfs.namespace.ChunkRow;
  * walk is over. Pure.
  */
 final class HealingRound {
-    /** The next round finds the others. These take longer than a walk. */
+    /** Moves of one round, which take longer than a walk. The next round finds the rest. */
     static final int WISHES_MAX = 4_096;
 
     /** Pause before the next round while chunks are on their way or have to be tried again. */
@@ -25,8 +25,10 @@ final class HealingRound {
     /** Pause when nothing has to move. A node that comes or leaves ends it. */
     private static final long IDLE_NS = 600_000_000_000L;
 
-    private final TreeSet<Wish> wishes =
-            new TreeSet<>(Comparator.comparingInt(Wish::urgency).thenComparing(Wish::chunk));
+    private final TreeSet<PendingMove> wishes =
+            new TreeSet<>(
+                    Comparator.comparingInt(PendingMove::urgency)
+                            .thenComparing(PendingMove::chunk));
 
     private long last;
     private boolean walked;
@@ -38,7 +40,7 @@ final class HealingRound {
      *
      * @param urgency by {@link MoveChooser}; smaller is first
      */
-    record Wish(int urgency, ChunkId chunk) {}
+    record PendingMove(int urgency, ChunkId chunk) {}
 
     /** The last chunk that the walk has seen; 0 before the first one. */
     long last() {
@@ -59,7 +61,7 @@ final class HealingRound {
         for (ChunkRow row : rows) {
             int urgency = chooser.urgency(row.replicas());
             if (urgency < MoveChooser.NONE) {
-                wishes.add(new Wish(urgency, row.id()));
+                wishes.add(new PendingMove(urgency, row.id()));
                 if (wishes.size() > WISHES_MAX) {
                     wishes.pollLast();
                     unfinished = true;
@@ -71,16 +73,16 @@ final class HealingRound {
     }
 
     /** The most urgent wish that is left, or null. */
-    @Nullable Wish first() {
+    @Nullable PendingMove first() {
         return wishes.isEmpty() ? null : wishes.first();
     }
 
-    void remove(Wish wish) {
+    void remove(PendingMove wish) {
         wishes.remove(wish);
     }
 
     /** A chunk needs another look soon. */
-    void comeBack() {
+    void retrySoon() {
         unfinished = true;
     }
 

@@ -29,8 +29,8 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
 /**
- * Has a storage node copy and seal a chunk, and records the result (R9). Confined to the service's
- * executor.
+ * Orders a storage node to copy and seal a chunk, and records the result (R9). Confined to the
+ * service's executor.
  */
 final class MoveDriver {
     /** One chunk at the lowest rate. */
@@ -71,8 +71,8 @@ final class MoveDriver {
     }
 
     /**
-     * Changes the replicas of a chunk: copies it to the nodes that join, seals it, and has the
-     * nodes that leave delete theirs. Answers the number of copied bytes.
+     * Changes the replicas of a chunk: copies it to the nodes that join, seals it, and orders the
+     * leaving nodes to delete their replicas. Answers the number of copied bytes.
      *
      * @param row the chunk before the change
      */

@@ -16,7 +16,7 @@ import org.keelfs.namespace.VolumeRow;
  *
  * @param volume name
  * @param mountId stable identity of the mount; not to be changed
- * @param certificate SHA-256 of the client's certificate; not to be changed
+ * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
  */
 public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate)
         implements MetadataCommand<OpenSessionCommand.Opened> {

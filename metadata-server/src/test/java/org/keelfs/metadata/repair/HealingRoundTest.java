@@ -95,7 +95,7 @@ class HealingRoundTest {
         long idle = round.pauseNs();
         round.miss("a node");
         assertTrue(round.pauseNs() < idle);
-        round.comeBack();
+        round.retrySoon();
         assertTrue(round.pauseNs() < idle / 100);
     }
 }

@@ -67,7 +67,7 @@ public final class ChunkMover implements AutoCloseable {
     /** Sectors between two parts that one request brings along. They cost less than a request. */
     private static final int GAP_SECTORS = 16;
 
-    /** The copy is repeated while more than this has changed: the change itself takes the rest. */
+    /** The copy is repeated while more sectors than this have changed. The seal moves the rest. */
     private static final int REST_SECTORS = 256;
 
     /** Epoch of the copy's requests. They promise nothing, and a new epoch does not end them. */
@@ -218,7 +218,7 @@ public final class ChunkMover implements AutoCloseable {
         return parts;
     }
 
-    /** One copy of what the other replicas have. */
+    /** One run that copies a chunk from the other replicas. */
     private final class Copy {
         private final ChunkId chunk;
         private final MoveChunkRequest order;

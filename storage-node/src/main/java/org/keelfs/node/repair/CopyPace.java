@@ -6,12 +6,12 @@ package org.keelfs.node.repair;
  */
 final class CopyPace {
     /**
-     * Pause after a piece, in times of what the piece took. A piece takes long when requests wait
+     * Pause after a piece, as a multiple of the piece's time. A piece takes long when requests wait
      * at its source, on the network or here. The pause of a quick piece is within the limit.
      */
     private static final int PAUSE = 4;
 
-    /** When the bytes so far would have come at this speed. */
+    /** The time at which the rate limit allows all bytes copied so far. */
     private long dueNs;
 
     CopyPace(long nowNs) {

@@ -38,7 +38,7 @@ final class ReplicaCalls {
         this.peers = peers;
     }
 
-    /** Replicas whose nodes the metadata server hears. */
+    /** Replicas on nodes with recent heartbeats. */
     List<NodeId> living() {
         return replicas.entrySet().stream()
                 .filter(entry -> entry.getValue().getAlive())

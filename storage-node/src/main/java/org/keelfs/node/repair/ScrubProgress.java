@@ -28,7 +28,7 @@ record ScrubProgress(long beganMs, long endedMs, long lastChunk) {
      */
     static final long BYTES_PER_SECOND_MIN = 4 << 20;
 
-    /** A late round does not take the whole disk: the rest gets this time. */
+    /** A late round gets this time for its rest, so that it does not overload the disk. */
     private static final long LATE_MS = TimeUnit.DAYS.toMillis(1);
 
     /** Whether a round is under way. */

@@ -39,7 +39,7 @@ public final class Scrubber implements AutoCloseable {
     /** The node is busy when it has just started. */
     private static final long START_PAUSE_NS = TimeUnit.SECONDS.toNanos(10);
 
-    /** The clock is looked at so often while no round is due. */
+    /** Time between two looks at the clock while no round is due. */
     private static final long LOOK_MS = TimeUnit.HOURS.toMillis(1);
 
     /** Time between two looks at the rate. The progress is saved then, too. */

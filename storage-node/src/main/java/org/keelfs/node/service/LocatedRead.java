@@ -146,7 +146,7 @@ final class LocatedRead {
         while (bad < run.count()) {
             good = false;
             LOG.warn(
-                    "sector {} of chunk {} is damaged at {}; another replica has it",
+                    "sector {} of chunk {} is damaged at {}; it must be restored from another replica",
                     run.first() + bad,
                     chunk,
                     LogPosition.describe(place));

@@ -193,7 +193,7 @@ final class Compactor {
             copyChunk(segment, chunk);
         }
         if (segment.liveBytes() > 0) {
-            // A header could not be read. The index knows what lies there.
+            // A header could not be read. The index knows which sectors are there.
             var left = new ArrayList<Long>();
             index.forEachChunk(
                     chunk -> {
@@ -240,7 +240,7 @@ final class Compactor {
                     throw e;
                 } catch (IOException e) {
                     LOG.warn("{} cannot be read: {}", Segment.name(segment.number()), e.toString());
-                    return; // The index knows what lies behind.
+                    return; // The index knows the sectors of the remaining records.
                 }
                 if (record == null) {
                     // Punched ranges are long.

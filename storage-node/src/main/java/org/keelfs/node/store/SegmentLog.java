@@ -262,7 +262,7 @@ public final class SegmentLog implements Segment.Files {
         add(ZEROS.slice(0, entry.recordBytes() - end));
     }
 
-    /** There is room for it. */
+    /** The caller has made room for the header. */
     private void addHeader(int start) {
         buffers[bufferCount++] = headers.slice(start, headers.position() - start);
     }

@@ -85,7 +85,7 @@ final class ClientMutants {
         }
     }
 
-    /** Copies from who missed most, and forgets that the target then misses it too. */
+    /** Copies from the replica that missed most, and forgets that the target misses the same. */
     static final class CopiesFromWhoMissed extends SimRules.SimSession {
         CopiesFromWhoMissed(SimRules.SessionParts parts) {
             super(parts);

@@ -177,7 +177,7 @@ public enum Mutant {
         o.shared = true;
     }
 
-    /** Sessions are evicted that live on and do not know it yet. */
+    /** Evicted sessions go on, and do not know of their eviction yet. */
     private static void evictions(SimOptions o) {
         o.freezePercent = 50;
         o.isolatePercent = 20;

@@ -26,7 +26,7 @@ import org.keelfs.register.ValueRun;
 final class NodeMutants {
     private NodeMutants() {}
 
-    /** Passes all on; the base of effects that do one thing wrong. */
+    /** Forwards all effects. Subclasses change one of them. */
     private static class Passing<R> implements ReplicaEffects<R> {
         final ReplicaEffects<R> real;
 
@@ -249,7 +249,7 @@ final class NodeMutants {
         }
     }
 
-    /** A replica of a copy votes with what it has, which is nothing, and the sealer believes it. */
+    /** An empty replica of a copy votes, and the sealer takes its zeros for the contents. */
     static final class VotesBeforeItCopied extends SimRules {
         @Override
         public <R> ReplicaRegister<R> replica(ReplicaTable table) {

@@ -66,7 +66,7 @@ final class ServerMutants {
                                     && sealing != null
                                     && sealing.epoch() == row.epoch()
                                     && sealing.sealer().equals(ask.session()) == bySameSession;
-                    return again ? LayoutDecision.SEAL_ON : right;
+                    return again ? LayoutDecision.CONTINUE_SEAL : right;
                 }
             };
         }

@@ -42,7 +42,7 @@ public final class Simulate {
         return failed;
     }
 
-    /** Whether the seed passed. Alone or failed it is printed, and failed with its trace. */
+    /** Returns whether the seed passed. Prints a single seed, and a failed one with its trace. */
     private boolean play(long seed, boolean alone) {
         var result = variant.run(seed, alone);
         if (alone || result.violation() != null) {
