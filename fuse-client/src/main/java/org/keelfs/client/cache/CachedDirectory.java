@@ -1,5 +1,6 @@
 package org.keelfs.client.cache;
 
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -196,9 +197,9 @@ public final class CachedDirectory {
         }
         knownTo = Math.max(knownTo, last);
         if (isComplete()) {
-            int before = children.size();
+            int before = weight(children.keySet());
             children.values().removeIf(CachedDirectory::isAbsence);
-            total.addAndGet(children.size() - before);
+            total.addAndGet(weight(children.keySet()) - before);
         }
     }
 
@@ -223,7 +224,7 @@ public final class CachedDirectory {
             return;
         }
         children.put(name, child);
-        total.incrementAndGet();
+        total.addAndGet(weight(name));
         if (child.position > 0) {
             byPosition.put(child.position, name);
         }
@@ -240,7 +241,7 @@ public final class CachedDirectory {
     private void remove(Name name) {
         Child old = children.remove(name);
         if (old != null) {
-            total.decrementAndGet();
+            total.addAndGet(-weight(name));
         }
         if (old != null && old.position > 0) {
             byPosition.remove(old.position);
@@ -292,7 +293,7 @@ public final class CachedDirectory {
 
     /** Forgets all entries. */
     synchronized void shrink() {
-        total.addAndGet(-children.size() - (names == null ? 0 : NameFilter.ENTRIES));
+        total.addAndGet(-weight(children.keySet()) - (names == null ? 0 : NameFilter.ENTRIES));
         names = null;
         children.clear();
         byPosition.clear();
@@ -303,5 +304,18 @@ public final class CachedDirectory {
     synchronized void drop() {
         dropped = true;
         shrink();
+    }
+
+    /**
+     * How often a name counts against a limit of entries. A long name doubles the heap of its
+     * entry.
+     */
+    public static int weight(Name name) {
+        return name.length() > 64 ? 2 : 1;
+    }
+
+    /** The sum of {@link #weight(Name)}. */
+    public static int weight(Collection<Name> names) {
+        return names.stream().mapToInt(CachedDirectory::weight).sum();
     }
 }

@@ -10,13 +10,27 @@ import org.keelfs.model.Name;
  *
  * @param attributes as the server has them
  * @param xattrs all extended attributes, or null when unknown
- * @param symlinkTarget of a symlink, otherwise null
+ * @param symlinkTarget of a symlink; null when unknown, and for other inodes
  */
 public record CachedInode(
         Attributes attributes,
         @Nullable Map<Name, byte[]> xattrs,
         byte @Nullable [] symlinkTarget) {
     private static final Name ACCESS_ACL = Name.of("system.posix_acl_access");
+
+    /** Heap for the objects around one xattr or target. */
+    private static final int OVERHEAD_BYTES = 200;
+
+    /** Heap for the xattrs and the symlink target. */
+    int extraBytes() {
+        int bytes = symlinkTarget == null ? 0 : OVERHEAD_BYTES + symlinkTarget.length;
+        if (xattrs != null) {
+            for (var xattr : xattrs.entrySet()) {
+                bytes += OVERHEAD_BYTES + xattr.getKey().length() + xattr.getValue().length;
+            }
+        }
+        return bytes;
+    }
 
     /** A copy with the xattrs and the symlink target of an older value if this one has none. */
     CachedInode completedBy(CachedInode old) {

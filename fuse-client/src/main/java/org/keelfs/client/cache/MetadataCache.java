@@ -4,6 +4,7 @@ import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -36,10 +37,19 @@ public final class MetadataCache {
     /** Filters that outlive a lease, 2 MiB each. */
     private static final int FILTERS_MAX = 8;
 
+    /** Heap for all xattrs and symlink targets. One inode may have 256 KiB of xattrs. */
+    private static final long EXTRA_BYTES_MAX = 32 << 20;
+
     private final Cache<InodeId, NameFilter> filters = bounded(FILTERS_MAX).build();
     private final AtomicLong entries = new AtomicLong();
     private final Cache<InodeId, CachedInode> inodes;
     private final Cache<InodeId, CachedDirectory> directories;
+
+    /**
+     * {@link CachedInode#extraBytes} of the inodes that have some. An inode that is evicted here
+     * keeps its attributes: users of its lease need them.
+     */
+    private final Cache<InodeId, Integer> extras;
 
     /** Where an inode was last seen. */
     private final Cache<InodeId, Place> places;
@@ -56,6 +66,13 @@ public final class MetadataCache {
      */
     public MetadataCache(long inodesMax, long directoriesMax) {
         this.inodes = bounded(inodesMax).build();
+        this.extras =
+                Caffeine.newBuilder()
+                        .maximumWeight(EXTRA_BYTES_MAX)
+                        .weigher((InodeId _, Integer bytes) -> bytes)
+                        .evictionListener((inode, _, _) -> dropExtras(inode))
+                        .executor(Runnable::run)
+                        .build();
         this.places = bounded(PLACES_MAX).build();
         this.removed = bounded(REMOVED_MAX).build();
         this.directories =
@@ -85,14 +102,12 @@ public final class MetadataCache {
      * if the new value has none.
      */
     public void learn(CachedInode learned) {
-        inodes.asMap()
-                .merge(
-                        learned.attributes().inode(),
-                        learned,
-                        (old, fresh) ->
-                                fresh.attributes().version() < old.attributes().version()
-                                        ? old
-                                        : fresh.completedBy(old));
+        merge(
+                learned,
+                (old, fresh) ->
+                        fresh.attributes().version() < old.attributes().version()
+                                ? old
+                                : fresh.completedBy(old));
     }
 
     /**
@@ -100,11 +115,20 @@ public final class MetadataCache {
      * symlink target if the new value has none.
      */
     public void replace(CachedInode changed) {
+        merge(changed, (old, fresh) -> fresh.completedBy(old));
+    }
+
+    private void merge(CachedInode fresh, BinaryOperator<CachedInode> choice) {
+        InodeId inode = fresh.attributes().inode();
+        int bytes = inodes.asMap().merge(inode, fresh, choice).extraBytes();
+        if (bytes > 0) {
+            extras.put(inode, bytes);
+        }
+    }
+
+    private void dropExtras(@Nullable InodeId inode) {
         inodes.asMap()
-                .merge(
-                        changed.attributes().inode(),
-                        changed,
-                        (old, fresh) -> fresh.completedBy(old));
+                .computeIfPresent(inode, (_, old) -> new CachedInode(old.attributes(), null, null));
     }
 
     /** Replaces the attributes of a cached inode unless they are older. */
@@ -113,6 +137,7 @@ public final class MetadataCache {
     }
 
     public void forgetInode(InodeId inode) {
+        extras.invalidate(inode);
         inodes.invalidate(inode);
     }
 
@@ -217,11 +242,12 @@ public final class MetadataCache {
 
     /** Drops everything that a lease on the inode covered. */
     public void forget(InodeId inode) {
-        inodes.invalidate(inode);
+        forgetInode(inode);
         directories.invalidate(inode);
     }
 
     public void clear() {
+        extras.invalidateAll();
         inodes.invalidateAll();
         filters.invalidateAll();
         directories.invalidateAll();

@@ -13,6 +13,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -116,7 +117,7 @@ final class KernelNames {
                 return false;
             }
             if (told.names.add(name)) {
-                total.incrementAndGet();
+                total.addAndGet(CachedDirectory.weight(name));
             }
             if (now - told.toldNs > SHORTLY_NS || told.toldLately.size() == AGAIN_NAMES_MAX) {
                 told.toldLately.clear();
@@ -219,7 +220,7 @@ final class KernelNames {
             }
             Set<Name> names = told.names;
             told.names = new HashSet<>();
-            total.addAndGet(-names.size());
+            total.addAndGet(-CachedDirectory.weight(names));
             if (names.isEmpty()) {
                 told.expiring = false;
                 told.notifyAll();
@@ -283,7 +284,7 @@ final class KernelNames {
                 boolean over = now - told.untilNs > 0 && now - told.quietUntilNs > 0;
                 if (over && !told.expiring) {
                     told.forgotten = true;
-                    total.addAndGet(-told.names.size());
+                    total.addAndGet(-CachedDirectory.weight(told.names));
                     directories.remove(e.getKey(), told);
                 }
             }

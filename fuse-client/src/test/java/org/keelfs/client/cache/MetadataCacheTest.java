@@ -5,9 +5,11 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.cache.CachedDirectory.Child;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -92,5 +94,63 @@ final class MetadataCacheTest {
 
         turns.onServerRestarted();
         assertNull(turns.namesSeen(inode));
+    }
+
+    @Test
+    void largeXattrsAndTargetsLeaveTheCacheAndAttributesStay() {
+        var big = new MetadataCache(100_000, 10);
+        var value = new byte[60_000];
+        var target = new byte[4_000];
+        int count = 30_000;
+        for (int i = 0; i < count; i++) {
+            var attributes =
+                    new Attributes(
+                            new InodeId(i),
+                            FileType.SYMLINK,
+                            0777,
+                            0,
+                            0,
+                            1,
+                            0,
+                            0,
+                            0,
+                            0,
+                            0,
+                            0,
+                            0,
+                            0,
+                            1);
+            var inode =
+                    i < count / 10
+                            ? new CachedInode(attributes, Map.of(Name.of("user.a"), value), null)
+                            : new CachedInode(attributes, Map.of(), target);
+            if (i % 2 == 0) {
+                big.learn(inode);
+            } else {
+                big.replace(inode);
+            }
+            assertEquals(inode, big.inode(attributes.inode()), "the latest one is whole");
+        }
+        long bytes = 0;
+        for (int i = 0; i < count; i++) {
+            CachedInode left = Objects.requireNonNull(big.inode(new InodeId(i)));
+            bytes += left.xattrs() == null ? 0 : (long) left.xattrs().size() * value.length;
+            bytes += left.symlinkTarget() == null ? 0 : target.length;
+        }
+        assertTrue(bytes <= 32 << 20, bytes + " bytes");
+    }
+
+    @Test
+    void longNamesCountTwice() {
+        CachedDirectory directory = cache.directory(new InodeId(1));
+        directory.learnAbsence(directory.ticket(), Name.of("a".repeat(255)));
+        directory.put(Name.of("b".repeat(255)), new Child(new InodeId(7), FileType.REGULAR, 1));
+        directory.put(Name.of("c".repeat(255)), new Child(new InodeId(8), FileType.REGULAR, 2));
+        assertEquals(6, cache.entryCount());
+        directory.learnListed(directory.ticket(), 0, CachedDirectory.END);
+        directory.putAbsence(Name.of("c".repeat(255)));
+        assertEquals(2, cache.entryCount());
+        cache.clear();
+        assertEquals(0, cache.entryCount());
     }
 }
