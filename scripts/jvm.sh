@@ -20,8 +20,9 @@ jvm_part() {
     esac
 }
 
-# jvm_flags PART: sets JVM_FLAGS and the locale for a daemon, for `up` or for other commands (cli). Heaps are small and
-# fixed: file contents are in direct memory and in RocksDB. The words of KEELFS_JVM_FLAGS come last.
+# jvm_flags PART: sets JVM_FLAGS and the locale for a daemon, for `up` or for other commands (cli). Heaps are small:
+# file contents are in direct memory and in RocksDB. A heap grows only for live objects: at a fixed size, garbage would
+# make all of it resident. The words of KEELFS_JVM_FLAGS come last.
 jvm_flags() {
     # By the locale, Java decodes its arguments and file names. In that of cron (C), "ä" and "ö" would be the same name.
     export LC_ALL=C.UTF-8
@@ -32,21 +33,21 @@ jvm_flags() {
     [ "$1" != mount ] || collector=-XX:+UseParallelGC
     JVM_FLAGS=("${JVM_ARGS[@]}" "$collector" -XX:-UsePerfData -XX:+ExitOnOutOfMemoryError
         -XX:ReservedCodeCacheSize=64m -Dio.netty.leakDetection.level=disabled
-        -Dio.netty.jfr.enabled=false -XX:TrimNativeHeapInterval=10000)
+        -Dio.netty.jfr.enabled=false -XX:TrimNativeHeapInterval=10000 -XX:+UseCompactObjectHeaders)
     case "$1" in
         # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
-        storage-node) JVM_FLAGS+=(-Xms96m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
+        storage-node) JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
         metadata-server)
-            JVM_FLAGS+=(-Xms160m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1
+            JVM_FLAGS+=(-Xms64m -Xmn24m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1
                 # The dashboard takes connections from browsers.
                 -Dsun.net.httpserver.maxReqTime=20 -Djdk.httpserver.maxConnections=300)
             ;;
         # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
         mount)
-            JVM_FLAGS+=(-Xms384m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
+            JVM_FLAGS+=(-Xms128m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
                 # The young generation is always resident. The old one needs room for millions of small objects.
-                -Xmn48m -XX:+UseCompactObjectHeaders)
+                -Xmn48m)
             ;;
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
