@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
@@ -72,6 +72,12 @@ final class MetadataLink implements AutoCloseable {
     /** Reports only find forgotten chunks. Orders to drop chunks come with heartbeats. */
     private static final long REPORT_INTERVAL_NS = TimeUnit.MINUTES.toNanos(10);
 
+    /**
+     * Chunks of one part of a report. The server reads a row for each, while all mounts wait. One
+     * part follows each heartbeat, so a long report delays no heartbeat.
+     */
+    private static final int REPORT_CHUNKS = 4_096;
+
     private final StorageNodeConfig config;
     private final int port;
     private final RpcClient server;
@@ -90,6 +96,10 @@ final class MetadataLink implements AutoCloseable {
     private int node;
     private long heartbeatMs = FIRST_HEARTBEAT_MS;
     private long reportedAtNs;
+
+    /** The first chunk of the next part of a report; 0 between two reports. */
+    private long reportFrom;
+
     private final long startedAtNs = System.nanoTime();
     private boolean silent;
 
@@ -156,7 +166,9 @@ final class MetadataLink implements AutoCloseable {
             } else {
                 heartbeat();
             }
-            if (node != 0 && System.nanoTime() - reportedAtNs >= REPORT_INTERVAL_NS) {
+            if (node != 0
+                    && (reportFrom != 0
+                            || System.nanoTime() - reportedAtNs >= REPORT_INTERVAL_NS)) {
                 report();
             }
             if (silent && node != 0) {
@@ -214,6 +226,7 @@ final class MetadataLink implements AutoCloseable {
                 node,
                 server.address(),
                 heartbeatMs);
+        reportFrom = 0;
         report();
     }
 
@@ -288,23 +301,15 @@ final class MetadataLink implements AutoCloseable {
     }
 
     private void report() throws InterruptedException {
-        var chunks = new ArrayList<Long>();
-        index.forEachChunk(chunks::add);
-        int from = 0;
-        do {
-            int to = Math.min(chunks.size(), from + MessageLimits.REPORTED_CHUNKS_MAX);
-            var reply =
-                    call(
-                            RpcMethod.CHUNK_REPORT,
-                            ChunkReportRequest.newBuilder()
-                                    .setNode(node)
-                                    .addAllChunks(chunks.subList(from, to))
-                                    .setLast(to == chunks.size())
-                                    .build(),
-                            ChunkReportReply.parser());
-            drops.onDrops(reply.getDropsList());
-            from = to;
-        } while (from < chunks.size());
+        List<Long> chunks =
+                Arrays.stream(index.chunksFrom(reportFrom, REPORT_CHUNKS)).boxed().toList();
+        boolean last = chunks.size() < REPORT_CHUNKS;
+        var request =
+                ChunkReportRequest.newBuilder().setNode(node).addAllChunks(chunks).setLast(last);
+        var reply = call(RpcMethod.CHUNK_REPORT, request.build(), ChunkReportReply.parser());
+        drops.onDrops(reply.getDropsList());
+        dropping |= reply.getDropsCount() >= MANY_DROPS;
+        reportFrom = last ? 0 : chunks.getLast() + 1;
         reportedAtNs = System.nanoTime();
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.node;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -17,6 +18,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
+import java.util.stream.LongStream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -279,5 +281,28 @@ class RunningNodeTest {
         var refusal =
                 assertThrows(IOException.class, () -> StoreLock.acquire(cluster.dataDirectory()));
         assertTrue(refusal.getMessage().contains("in use by another process"));
+    }
+
+    /** A list of all chunks would not fit into the heap of a full node. */
+    @Test
+    void aReportComesInPartsBetweenHeartbeats() throws Exception {
+        List<Long> all = LongStream.rangeClosed(1, 9_000).boxed().toList();
+        for (int from = 0; from < all.size(); from += 100) {
+            var _ =
+                    cluster.ask(
+                            all.subList(from, from + 100).stream()
+                                    .map(RunningNodeTest::trim)
+                                    .toArray(RegisterRequest[]::new));
+        }
+        cluster.stopNode();
+        cluster.reports.clear();
+        cluster.startNode();
+        await().until(() -> cluster.reports.size() == 3);
+        assertEquals(all, cluster.reports.values().stream().flatMap(List::stream).toList());
+    }
+
+    private static RegisterRequest trim(long chunk) {
+        return new RegisterRequest.Write(
+                new ChunkId(chunk), EPOCH, new SectorRun(0, 1), at(1), null);
     }
 }

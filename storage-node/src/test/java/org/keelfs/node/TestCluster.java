@@ -11,6 +11,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -60,6 +61,11 @@ final class TestCluster implements AutoCloseable {
     volatile int heartbeatMs = 50;
 
     final BlockingQueue<Long> dropped = new LinkedBlockingQueue<>();
+
+    /** Reported chunks, by the number of heartbeats before their report. */
+    final Map<Integer, List<Long>> reports = new ConcurrentSkipListMap<>();
+
+    private final AtomicInteger heartbeats = new AtomicInteger();
     final List<Throwable> failures = new CopyOnWriteArrayList<>();
     final List<DropChunk> drops = new CopyOnWriteArrayList<>();
     final List<Revocation> revocations = new CopyOnWriteArrayList<>();
@@ -154,6 +160,7 @@ final class TestCluster implements AutoCloseable {
                                 .build());
             }
             case HEARTBEAT -> {
+                heartbeats.incrementAndGet();
                 dropped.addAll(request.decode(HeartbeatRequest.parser()).getDroppedList());
                 request.reply(
                         HeartbeatReply.newBuilder()
@@ -165,7 +172,9 @@ final class TestCluster implements AutoCloseable {
                 drops.clear();
             }
             case CHUNK_REPORT -> {
-                request.decode(ChunkReportRequest.parser());
+                reports.put(
+                        heartbeats.get(),
+                        request.decode(ChunkReportRequest.parser()).getChunksList());
                 request.reply(ChunkReportReply.getDefaultInstance());
                 registered.countDown();
             }

@@ -3,6 +3,7 @@ package org.keelfs.node.index;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -10,6 +11,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.buffer.PayloadBuffer;
@@ -49,13 +51,16 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
      */
     private static final int STRIPES = 64;
 
+    /** Chunks of one step of a walk through all of them. */
+    private static final int PAGE = 4_096;
+
     private final IndexFile file;
     private final ChunkStripe[] stripes = new ChunkStripe[STRIPES];
     private final LongAdder chunkCount = new LongAdder();
     private final LongAdder damagedSectors = new LongAdder();
 
-    /** Chunks that lost log records. Usually empty, and never larger than the number of chunks. */
-    private final Set<Long> damagedChunks = ConcurrentHashMap.newKeySet();
+    /** Chunks that lost log records. Usually none, but after damage to the log all of them. */
+    private final ChunkSet damagedChunks = new ChunkSet();
 
     /** Chunks with damaged sectors. Usually empty too. */
     private final Set<Long> unreadableChunks = ConcurrentHashMap.newKeySet();
@@ -133,23 +138,24 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public void markAllDamaged() {
-        forEachChunk(
-                chunk -> {
-                    var id = new ChunkId(chunk);
-                    synchronized (lock(id)) {
-                        var state = state(id);
-                        if (state != null && state.status() == ReplicaState.Status.LIVE) {
-                            var damaged =
-                                    new ReplicaState(
-                                            ReplicaState.Status.DAMAGED,
-                                            state.promised(),
-                                            0,
-                                            Digest.EMPTY);
-                            var _ = append(new ReplicaRecord.State(id, damaged));
-                        }
-                    }
-                });
+    public void markAllDamaged() throws InterruptedException {
+        for (long[] page = chunksFrom(0, PAGE); page.length > 0; page = pageAfter(page)) {
+            Arrays.stream(page).mapToObj(ChunkId::new).forEach(this::markLost);
+            // Records and their entries stay in memory until they are durable.
+            commit().awaitDurable(commit().appendedPosition());
+        }
+    }
+
+    private void markLost(ChunkId id) {
+        synchronized (lock(id)) {
+            var state = state(id);
+            if (state != null && state.status() == ReplicaState.Status.LIVE) {
+                var damaged =
+                        new ReplicaState(
+                                ReplicaState.Status.DAMAGED, state.promised(), 0, Digest.EMPTY);
+                var _ = append(new ReplicaRecord.State(id, damaged));
+            }
+        }
     }
 
     @Override
@@ -247,7 +253,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         var state = entry.state;
         if (state != null && state.status() == ReplicaState.Status.DAMAGED) {
             damagedChunks.add(entry.chunk);
-        } else if (!damagedChunks.isEmpty()) {
+        } else {
             damagedChunks.remove(entry.chunk);
         }
     }
@@ -446,33 +452,37 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     /** Some of the chunks that wait for an INSTALL of a later epoch (R12). */
     public List<Long> damagedChunks(int max) {
-        return damagedChunks.stream().limit(max).toList();
+        return damagedChunks.first(max);
     }
 
     @Override
     public void forEachChunk(LongConsumer action) {
-        var seen = new HashSet<Long>();
-        for (var stripe : stripes) {
-            stripe.addChunks(seen);
+        for (long[] page = chunksFrom(0, PAGE); page.length > 0; page = pageAfter(page)) {
+            Arrays.stream(page).forEach(action);
         }
-        for (long chunk : seen) {
-            if (isKnown(chunk)) {
-                action.accept(chunk);
-            }
-        }
-        file.forEach(
-                (_, chunk) -> {
-                    if (!seen.contains(chunk)) {
-                        action.accept(chunk);
-                    }
-                });
     }
 
-    private boolean isKnown(long chunk) {
-        var stripe = stripe(chunk);
-        synchronized (stripe) {
-            return stripe.entry(chunk).state != null;
+    private long[] pageAfter(long[] page) {
+        return chunksFrom(page[page.length - 1] + 1, PAGE);
+    }
+
+    /**
+     * The chunks from this number on, ascending, with tombstones. Fewer than {@code limit}: there
+     * are no more. Some may be deleted meanwhile.
+     */
+    public long[] chunksFrom(long first, int limit) {
+        var present = LongStream.builder();
+        var deleted = new HashSet<Long>();
+        // Memory comes first: an entry that leaves it meanwhile is then in the table.
+        for (var stripe : stripes) {
+            stripe.forEachUnwritten(present, deleted::add);
         }
+        return LongStream.concat(present.build(), file.chunksFrom(first, limit + deleted.size()))
+                .filter(chunk -> chunk >= first && !deleted.contains(chunk))
+                .sorted()
+                .distinct()
+                .limit(limit)
+                .toArray();
     }
 
     // ---- memory ----

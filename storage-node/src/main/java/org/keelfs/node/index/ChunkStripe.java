@@ -3,7 +3,7 @@ package org.keelfs.node.index;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Set;
+import java.util.function.LongConsumer;
 import org.keelfs.base.Invariant;
 
 /**
@@ -147,9 +147,13 @@ final class ChunkStripe {
         } while (bytes > bytesMax && entries.size() < before);
     }
 
-    /** Adds the chunks in memory. Takes the monitor itself. */
-    synchronized void addChunks(Set<Long> chunks) {
-        chunks.addAll(entries.keySet());
+    /** Passes on the chunks whose last change may not be in the table. Takes the monitor itself. */
+    synchronized void forEachUnwritten(LongConsumer present, LongConsumer deleted) {
+        for (var entry : entries.values()) {
+            if (entry.dirty || entry.flushing) {
+                (entry.state == null ? deleted : present).accept(entry.chunk);
+            }
+        }
     }
 
     synchronized void invariants() {

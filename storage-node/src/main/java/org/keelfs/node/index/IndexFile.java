@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.ObjLongConsumer;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
@@ -146,6 +147,25 @@ final class IndexFile implements AutoCloseable {
         } catch (RocksDBException e) {
             throw failed(e);
         }
+    }
+
+    /** Up to {@code limit} chunks from this one on, ascending. */
+    LongStream chunksFrom(long first, int limit) {
+        var chunks = LongStream.builder();
+        try (var entries = db.newIterator()) {
+            entries.seek(key(first));
+            for (int left = limit; left > 0 && entries.isValid(); left--, entries.next()) {
+                byte[] key = entries.key();
+                if (key[0] != CHUNK_PREFIX) {
+                    break;
+                }
+                chunks.add(ByteBuffer.wrap(key, 1, 8).getLong());
+            }
+            entries.status();
+        } catch (RocksDBException e) {
+            throw failed(e);
+        }
+        return chunks.build();
     }
 
     private static byte[] key(long chunk) {

@@ -2,10 +2,10 @@ package org.keelfs.node.repair;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.LongSummaryStatistics;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.stream.LongStream;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
@@ -32,6 +32,9 @@ public final class Scrubber implements AutoCloseable {
 
     /** Sectors read at a time. */
     private static final int SECTORS_MAX = 64;
+
+    /** Chunks listed at a time. */
+    private static final int PAGE = 4_096;
 
     private static final int CHUNK_SECTORS_MAX = 16_384;
     private static final long MEMORY_TIMEOUT_MS = 10_000;
@@ -118,19 +121,30 @@ public final class Scrubber implements AutoCloseable {
      */
     public long scrubAll() throws InterruptedException {
         progress = progress.begun(System.currentTimeMillis());
-        var ids = LongStream.builder();
-        index.forEachChunk(ids);
-        long[] chunks = ids.build().sorted().toArray();
         long found = 0;
+        var ahead = new LongSummaryStatistics();
+        index.forEachChunk(
+                chunk -> {
+                    if (chunk > progress.lastChunk()) {
+                        ahead.accept(chunk);
+                    }
+                });
+        long left = ahead.getCount();
         plan(1);
-        for (int i = 0; i < chunks.length; i++) {
-            if (chunks[i] > progress.lastChunk()) {
-                if (System.nanoTime() - plannedNs >= PLAN_NS) {
-                    plan((double) (chunks.length - i) / chunks.length);
-                }
-                found += scrub(new ChunkId(chunks[i]));
-                progress = progress.past(chunks[i]);
+        // Newer chunks wait for the next round. They may come faster than they are read.
+        while (progress.lastChunk() < ahead.getMax()) {
+            long[] page = index.chunksFrom(progress.lastChunk() + 1, PAGE);
+            if (page.length == 0) {
+                break;
             }
+            for (long chunk : page) {
+                if (System.nanoTime() - plannedNs >= PLAN_NS) {
+                    plan((double) left / Math.max(left, index.chunkCount()));
+                }
+                found += scrub(new ChunkId(chunk));
+                progress = progress.past(chunk);
+            }
+            left = Math.max(PAGE, left - PAGE);
         }
         progress = progress.ended(System.currentTimeMillis());
         progress.save(file);

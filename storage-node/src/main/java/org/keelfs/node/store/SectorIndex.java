@@ -26,7 +26,7 @@ public interface SectorIndex extends AutoCloseable {
      * Marks that every chunk has lost acknowledged data (R12). A marked chunk keeps its promise and
      * answers nothing.
      */
-    void markAllDamaged();
+    void markAllDamaged() throws InterruptedException;
 
     /** Seals before this epoch do not count (R12); 0 for none. */
     void mute(long epoch);
@@ -45,7 +45,7 @@ public interface SectorIndex extends AutoCloseable {
     boolean markDamaged(long chunk, int first, int sectorCount, long place);
 
     /**
-     * Passes all chunks, in no order and without a lock over all of them. Some may be deleted
+     * Passes all chunks, ascending and without a lock over all of them. Some may be deleted
      * meanwhile.
      */
     void forEachChunk(LongConsumer action);

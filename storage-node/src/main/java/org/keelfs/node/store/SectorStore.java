@@ -109,10 +109,10 @@ public final class SectorStore implements AutoCloseable {
         // The identity is written first. It must say that chunks may be missing before any chunk
         // looks as if it never existed.
         identity = identity.recovered(files, outcome.end(), outcome.damaged() || missing);
-        if (outcome.damaged() || missing) {
-            index.markAllDamaged();
-        }
         try {
+            if (outcome.damaged() || missing) {
+                index.markAllDamaged();
+            }
             checkpoint();
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -101,7 +101,7 @@ class LiveSegmentTest {
         }
 
         @Override
-        public void markAllDamaged() {
+        public void markAllDamaged() throws InterruptedException {
             index.markAllDamaged();
         }
 

@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -86,6 +87,12 @@ class SectorStoreTest {
                 check(new ChunkId(i), context);
             }
             index.invariants();
+            for (int from = 0; from < CHUNKS; from++) {
+                var known =
+                        LongStream.range(from, CHUNKS)
+                                .filter(id -> model.state(new ChunkId(id)) != null);
+                assertArrayEquals(known.limit(3).toArray(), index.chunksFrom(from, 3), context);
+            }
         }
 
         private void check(ChunkId chunk, String context) throws IOException, InterruptedException {
