@@ -1,31 +1,42 @@
 package org.keelfs.metadata.fsck;
 
+import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 /**
  * Counts references to numbers that were drawn one after another. Nearly all have none or one,
- * which takes one bit each: 12 MB for 100 million.
+ * which takes one bit each: 12 MB for 100 million. Counts up to 255 take a byte each.
  */
 final class Tally {
     private static final int PAGE_BITS = 16;
 
-    private final Map<Long, BitSet> once = new HashMap<>();
-    private final Map<Long, Integer> more = new HashMap<>();
+    /** For each page the binary digits of its counts, the lowest digit first. */
+    private final Map<Long, List<BitSet>> pages = new HashMap<>();
 
     void add(long number) {
-        BitSet page = once.computeIfAbsent(number >>> PAGE_BITS, _ -> new BitSet());
-        int bit = (int) (number & ((1 << PAGE_BITS) - 1));
-        if (page.get(bit)) {
-            more.merge(number, 2, (count, _) -> count + 1);
+        List<BitSet> digits = pages.computeIfAbsent(number >>> PAGE_BITS, _ -> new ArrayList<>());
+        boolean carry = true;
+        for (int i = 0; carry; i++) {
+            if (i == digits.size()) {
+                digits.add(new BitSet());
+            }
+            carry = digits.get(i).get(inPage(number));
+            digits.get(i).flip(inPage(number));
         }
-        page.set(bit);
     }
 
     int of(long number) {
-        BitSet page = once.get(number >>> PAGE_BITS);
-        boolean any = page != null && page.get((int) (number & ((1 << PAGE_BITS) - 1)));
-        return any ? more.getOrDefault(number, 1) : 0;
+        int count = 0;
+        for (BitSet digit : pages.getOrDefault(number >>> PAGE_BITS, List.of()).reversed()) {
+            count = 2 * count + (digit.get(inPage(number)) ? 1 : 0);
+        }
+        return count;
+    }
+
+    private static int inPage(long number) {
+        return (int) (number & ((1 << PAGE_BITS) - 1));
     }
 }
