@@ -6,11 +6,13 @@ import java.util.List;
 import java.util.Set;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkPlace;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
+import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.Tables;
 
 /**
@@ -43,9 +45,12 @@ public class Fences {
      */
     public List<ChunkChange> beforeChange(Tables tables, InodeId file) {
         List<ChunkChange> fences = new ArrayList<>();
+        List<NodeId> gone = tables.nodes().stream().filter(NodeRow::gone).map(NodeRow::id).toList();
         for (ChunkPlace place : tables.chunksFrom(file, 0, ROWS_MAX)) {
             ChunkRow chunk = tables.chunk(place.chunk());
-            if (chunk != null && Evicted.couldReach(tables, chunk) && hasMajority(tables, chunk)) {
+            if (chunk != null
+                    && Evicted.couldReach(tables, chunk)
+                    && hasMajority(chunk.replicas(), gone)) {
                 fences.add(new ChunkChange.Fence(chunk.id(), epochs.draw()));
             }
         }
@@ -53,11 +58,8 @@ public class Fences {
     }
 
     /** Without a majority a fence never ends, and the evicted session reaches nothing either. */
-    private static boolean hasMajority(Tables tables, ChunkRow chunk) {
-        ReplicaSet set = chunk.replicas();
-        long gone =
-                tables.nodes().stream().filter(row -> row.gone() && set.contains(row.id())).count();
-        return set.nodes().size() - gone >= set.majority();
+    private static boolean hasMajority(ReplicaSet set, List<NodeId> gone) {
+        return set.size() - gone.stream().filter(set::contains).count() >= set.majority();
     }
 
     /** Whether the nodes may delete this chunk now. */

@@ -475,6 +475,8 @@ final class LeaseQueues {
         List<HeldLease> oldest =
                 session.leases.values().stream()
                         .filter(lease -> lease.recallKeep == null)
+                        // The lock table takes no hand-over during the grace period.
+                        .filter(lease -> !grace || lease.object instanceof InodeId)
                         .limit(count)
                         .toList();
         oldest.forEach(lease -> recall(lease, LeaseMode.NONE, nowNs, out));

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.SessionId;
@@ -24,7 +25,24 @@ public final class InodeLocks {
     /** Wanted locks by token, the longest wait first. */
     private final Map<Long, RangeLock> waiting = new LinkedHashMap<>();
 
+    private final IntConsumer total;
     private int rangeCount;
+
+    public InodeLocks() {
+        this(_ -> {});
+    }
+
+    /**
+     * @param total gets each change of {@link #rangeCount}
+     */
+    public InodeLocks(IntConsumer total) {
+        this.total = total;
+    }
+
+    private void count(int change) {
+        rangeCount += change;
+        total.accept(change);
+    }
 
     public int rangeCount() {
         return rangeCount;
@@ -97,6 +115,13 @@ public final class InodeLocks {
         return at != null && at.getValue().end() >= range.start();
     }
 
+    /** Whether an unlock of this range would cut one lock of its owner into two. */
+    public boolean wouldSplit(RangeLock range) {
+        TreeMap<Long, RangeLock> ranges = held.get(range.owner());
+        Map.Entry<Long, RangeLock> at = ranges == null ? null : ranges.lowerEntry(range.start());
+        return at != null && at.getValue().end() > range.end();
+    }
+
     public boolean holdsAny(LockOwner owner) {
         return held.containsKey(owner);
     }
@@ -161,16 +186,16 @@ public final class InodeLocks {
         if (before != null && joins(before.getValue(), merged)) {
             merged = merged.from(before.getKey());
             ranges.remove(before.getKey());
-            rangeCount--;
+            count(-1);
         }
         Map.Entry<Long, RangeLock> after = ranges.higherEntry(merged.start());
         if (after != null && joins(merged, after.getValue())) {
             merged = merged.upTo(after.getValue().end());
             ranges.remove(after.getKey());
-            rangeCount--;
+            count(-1);
         }
         ranges.put(merged.start(), merged);
-        rangeCount++;
+        count(1);
     }
 
     private static boolean joins(RangeLock left, RangeLock right) {
@@ -194,14 +219,14 @@ public final class InodeLocks {
         while (at != null && at.getKey() <= end) {
             RangeLock old = at.getValue();
             ranges.remove(old.start());
-            rangeCount--;
+            count(-1);
             if (old.start() < start) {
                 ranges.put(old.start(), old.upTo(start - 1));
-                rangeCount++;
+                count(1);
             }
             if (old.end() > end) {
                 ranges.put(end + 1, old.from(end + 1));
-                rangeCount++;
+                count(1);
             }
             at = ranges.higherEntry(old.start());
         }
@@ -212,7 +237,7 @@ public final class InodeLocks {
 
     public void remove(LockOwner owner) {
         TreeMap<Long, RangeLock> ranges = held.remove(owner);
-        rangeCount -= ranges == null ? 0 : ranges.size();
+        count(ranges == null ? 0 : -ranges.size());
     }
 
     /** Removes the locks and the waits of a session. The sink gets the tokens of the waits. */

@@ -75,7 +75,6 @@ public final class LockTable {
      */
     public LockAnswer onRequest(
             SessionId session, long sequence, InodeId id, LockOp op, long nowNs, LockEffects out) {
-
         if (op instanceof LockOp.Reclaim) {
             if (!leases.isReclaiming(session)) {
                 return LockAnswer.of(Status.LOST);

@@ -404,6 +404,15 @@ final class LockTableTest {
         }
 
         @Test
+        void noLimitRecallsADelegationBeforeItCanBeHandedOver() {
+            assertEquals(Status.DONE, inGrace(A, new LockOp.Reclaim(List.of(), true)).status());
+            for (int i = 0; i < TIMES.leasesPerSessionMax(); i++) {
+                var _ = leases.onMade(A, new InodeId(1_000 + i), now, out);
+            }
+            assertEquals("recall s1 i1000", out.take().getFirst());
+        }
+
+        @Test
         void aLateReclaimIsLost() {
             endGrace();
             assertEquals(Status.LOST, ask(A, FILE, new LockOp.Reclaim(List.of(), true)).status());

@@ -35,6 +35,9 @@ public final class FileLocks {
     /** A call that waits for a hand-over asks again after this time, and checks its deadline. */
     private static final long RECALL_POLL_MS = 1_000;
 
+    /** Ranges of all files. Each takes 100 bytes here, and may take as much at the server. */
+    static final int ALL_RANGES_MAX = 100_000;
+
     private final LockCalls calls;
     private final LockedInodes inodes;
     private final int host;
@@ -76,6 +79,9 @@ public final class FileLocks {
      */
     public boolean tryLock(LockWant want) {
         check(want.handle());
+        if (inodes.rangeCount() >= ALL_RANGES_MAX) {
+            throw new FsException(Errno.ENOLCK);
+        }
         LockedInode s = inodes.find(want.inode());
         if (s == null || !calls.isInTime()) {
             return false;
@@ -330,6 +336,12 @@ public final class FileLocks {
             RangeLock released = range.lock(calls.sessionId(), host);
             if (!s.own.holdsAny(released)) {
                 return true;
+            }
+            boolean full =
+                    s.own.rangeCount() >= LockTableConfig.RANGES_MAX
+                            || inodes.rangeCount() >= ALL_RANGES_MAX;
+            if (full && s.own.wouldSplit(released)) {
+                throw new FsException(Errno.ENOLCK);
             }
             if (!s.delegated) {
                 return false;

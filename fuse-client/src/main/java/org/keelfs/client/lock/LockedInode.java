@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockOp;
@@ -73,7 +74,7 @@ final class LockedInode {
     final ReentrantLock requestLock = new ReentrantLock();
 
     /** All locks of this mount, and the waits for delegated locks. */
-    InodeLocks own = new InodeLocks();
+    final InodeLocks own;
 
     /** Whether this mount grants the locks itself. */
     boolean delegated;
@@ -97,8 +98,10 @@ final class LockedInode {
 
     /**
      * @param table of which this is an entry
+     * @param ranges gets each change of the number of locked ranges
      */
-    LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table) {
+    LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
+        this.own = new InodeLocks(ranges);
         this.inode = inode;
         this.table = table;
     }
@@ -211,7 +214,7 @@ final class LockedInode {
                         .map(Map.Entry::getKey)
                         .toList();
         stopLocalWaits();
-        own = new InodeLocks();
+        own.held().forEach(own::remove);
         byHandle.clear();
         delegated = false;
         sent = null;

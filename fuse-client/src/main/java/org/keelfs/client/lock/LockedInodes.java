@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Waiter;
@@ -31,6 +32,7 @@ public final class LockedInodes {
     private final int host;
     private final ConcurrentHashMap<InodeId, LockedInode> inodes = new ConcurrentHashMap<>();
     private final AtomicLong lastWaiter = new AtomicLong();
+    private final LongAdder ranges = new LongAdder();
 
     /** Handles whose locks were lost with a session. Their programs still rely on the locks. */
     private final Set<Long> lostHandles = ConcurrentHashMap.newKeySet();
@@ -39,6 +41,11 @@ public final class LockedInodes {
         this.calls = calls;
         this.blocking = blocking;
         this.host = host;
+    }
+
+    /** Locked ranges of all inodes. */
+    long rangeCount() {
+        return ranges.sum();
     }
 
     boolean isLost(long handle) {
@@ -215,7 +222,7 @@ public final class LockedInodes {
     }
 
     private LockedInode made(InodeId id) {
-        return new LockedInode(id, inodes);
+        return new LockedInode(id, inodes, ranges::add);
     }
 
     /** Releases an inode that {@link #locked} returned. */

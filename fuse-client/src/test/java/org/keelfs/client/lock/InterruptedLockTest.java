@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
@@ -12,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
@@ -167,5 +169,31 @@ class InterruptedLockTest {
         locks.lock(shared(34));
         assertRefused(posix(33, 0, false));
         assertRefused(posix(34, 0, false));
+    }
+
+    private static LockWant bytes(InodeId file, long start, long end) {
+        return new LockWant(file, 3, LockKind.POSIX, 1, true, start, end, 0, false);
+    }
+
+    @Test
+    void unlocksThatSplitRangesEndAtTheLimitsToo() {
+        session.open();
+        for (int i = 0; i < FileLocks.ALL_RANGES_MAX / LockTableConfig.RANGES_MAX; i++) {
+            var file = new InodeId(100 + i);
+            locks.lock(bytes(file, 0, RangeLock.END_MAX));
+            for (long at = 1; at < LockTableConfig.RANGES_MAX; at++) {
+                assertTrue(locks.tryUnlock(bytes(file, 2 * at, 2 * at)));
+            }
+            assertNoRoom(() -> locks.tryUnlock(bytes(file, 1 << 20, 1 << 20)));
+        }
+        assertNoRoom(() -> locks.tryLock(bytes(FILE, 0, 0)));
+        assertTrue(locks.tryUnlock(bytes(new InodeId(100), 0, 9)));
+        assertTrue(locks.tryLock(bytes(new InodeId(100), 0, 0)));
+        locks.events().onSessionLost();
+        assertEquals(0, locks.events().rangeCount());
+    }
+
+    private static void assertNoRoom(Executable call) {
+        assertEquals(Errno.ENOLCK, assertThrows(FsException.class, call).errno());
     }
 }

@@ -26,7 +26,7 @@ public final class SectorAccess {
     long endedAt = Long.MAX_VALUE;
     Status status = Status.UNKNOWN;
 
-    /** SectorAccess epoch of a write's last attempt; 0 before it was first sent. */
+    /** Operation epoch of a write's last attempt; 0 before it was first sent. */
     long epoch;
 
     SectorAccess(int client, int sector, boolean write, long value, long invokedAt) {

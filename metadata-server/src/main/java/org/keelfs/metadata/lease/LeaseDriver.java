@@ -295,7 +295,7 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
-    /** Recalls since the start. */
+    /** Recalls of inodes since the start. */
     public long recallCount() {
         return recallCount;
     }
@@ -304,7 +304,7 @@ public final class LeaseDriver implements LeaseEffects {
 
     @Override
     public void recall(SessionId holder, Leasable object, long generation, LeaseMode keep) {
-        recallCount++;
+        recallCount += object instanceof InodeId ? 1 : 0;
         if (recalls.isEmpty()) {
             // Recalls leave after the answers of the current task: one of the answers may grant
             // the recalled lease.

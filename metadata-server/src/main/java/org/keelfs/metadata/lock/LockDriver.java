@@ -35,14 +35,12 @@ public final class LockDriver implements LockEffects {
     private static final long NOTICE_TIMEOUT_MS = 5_000;
 
     private final LockTable table;
-
     private final Sessions sessions;
     private final Clock clock;
     private final long incarnation;
 
     public LockDriver(LockTable table, Sessions sessions, Clock clock, long incarnation) {
         this.table = table;
-
         this.sessions = sessions;
         this.clock = clock;
         this.incarnation = incarnation;
