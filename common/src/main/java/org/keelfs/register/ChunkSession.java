@@ -297,6 +297,15 @@ public class ChunkSession {
         return List.copyOf(replica(node).missed.runs());
     }
 
+    /** Number of missed runs on record, for all replicas together. */
+    public int missedCount() {
+        int count = 0;
+        for (Replica replica : replicas) {
+            count += replica.missed.size();
+        }
+        return count;
+    }
+
     private static boolean clean(Replica replica) {
         return replica.sealed && replica.missedNothing();
     }

@@ -87,7 +87,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.parts =
                 new DataParts(
                         io,
-                        master,
+                        new ChunkKeys(master),
                         new SectorCipher(),
                         new CleanCache(pool),
                         pool,
@@ -434,7 +434,6 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             if (!settled || file.isDirty() || !file.fetches.isEmpty() || file.pins > 0) {
                 return false;
             }
-            file.keys.clear();
             file.parked = true;
         }
         io.forget(inode);
@@ -452,7 +451,6 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                 dirty = file.isDirty();
                 file.gone = true;
                 cleaned = file.drop(0, Long.MAX_VALUE, freed);
-                file.keys.clear();
                 files.remove(inode, file);
             }
             parts.cache().give(freed);

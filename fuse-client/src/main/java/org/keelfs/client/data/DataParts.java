@@ -3,7 +3,6 @@ package org.keelfs.client.data;
 import java.util.concurrent.Executor;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
 
 /**
@@ -15,7 +14,7 @@ import org.keelfs.crypto.SectorCipher;
  */
 record DataParts(
         ChunkIo io,
-        MasterKey master,
+        ChunkKeys keys,
         SectorCipher cipher,
         CleanCache cache,
         FramePool pool,

@@ -16,7 +16,6 @@ import org.keelfs.client.quorum.ChunkIo.Want;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.ReadValues;
 import org.keelfs.crypto.DamagedSectorException;
-import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
@@ -36,7 +35,7 @@ final class Fetcher {
     private static final int DAMAGE_RETRIES_MAX = 8;
 
     private final ChunkIo io;
-    private final MasterKey master;
+    private final ChunkKeys keys;
     private final SectorCipher cipher;
     private final CleanCache cache;
     private final FramePool pool;
@@ -49,7 +48,7 @@ final class Fetcher {
 
     Fetcher(DataParts parts, int aheadRunsMax) {
         this.io = parts.io();
-        this.master = parts.master();
+        this.keys = parts.keys();
         this.cipher = parts.cipher();
         this.cache = parts.cache();
         this.pool = parts.pool();
@@ -338,7 +337,7 @@ final class Fetcher {
     private void decryptInto(
             FetchOp op, OpenChunk chunk, ReadValues values, int[] frames, FrameList spare)
             throws DamagedSectorException {
-        var key = op.file.key(chunk, master);
+        var key = keys.of(chunk);
         try (SectorCipher.Pass pass = cipher.begin()) {
             for (ValueRun value : values.values()) {
                 if (!(value.payload() instanceof PayloadBuffer bytes)) {

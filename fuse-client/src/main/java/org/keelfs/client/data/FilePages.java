@@ -9,16 +9,11 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
-import org.keelfs.client.quorum.OpenChunk;
-import org.keelfs.crypto.ChunkKey;
-import org.keelfs.crypto.MasterKey;
-import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 
@@ -54,9 +49,6 @@ final class FilePages {
     final List<FetchOp> fetches = new ArrayList<>(0);
     final ReadAhead.Stream stream = new ReadAhead.Stream();
 
-    /** Decrypted keys of the file's chunks. */
-    final Map<ChunkId, ChunkKey> keys = new ConcurrentHashMap<>(1);
-
     final FlushSchedule schedule = new FlushSchedule();
 
     /** Operations that need these pages to their end. The pages must not be dropped meanwhile. */
@@ -88,11 +80,6 @@ final class FilePages {
     FilePages(InodeId inode, FramePool pool) {
         this.inode = inode;
         this.pool = pool;
-    }
-
-    /** Decrypts the key of a chunk once. EIO when it belongs to another volume. */
-    ChunkKey key(OpenChunk chunk, MasterKey master) {
-        return keys.computeIfAbsent(chunk.id(), _ -> master.unwrap(chunk.wrappedKey()));
     }
 
     /** See {@link FileData#writeBacks}. */

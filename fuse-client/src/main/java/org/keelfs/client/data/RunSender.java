@@ -124,7 +124,7 @@ final class RunSender {
     }
 
     private Want want(ChunkOf chunk) {
-        return Want.create(chunk.inode, chunk.index, parts.master().wrap(ChunkKey.random()));
+        return Want.create(chunk.inode, chunk.index, parts.keys().newWrapped());
     }
 
     private void acquire(FlushOp op) {
@@ -162,7 +162,7 @@ final class RunSender {
     }
 
     private PayloadBuffer encrypt(FlushOp op, OpenChunk chunk, Timestamp timestamp) {
-        ChunkKey key = op.file.key(chunk, parts.master());
+        ChunkKey key = parts.keys().of(chunk);
         PayloadBuffer stored = allocate(op);
         try (SectorCipher.Pass pass = parts.cipher().begin()) {
             var target = stored.bytes();

@@ -15,6 +15,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -93,7 +94,7 @@ public final class ChunkIo implements AutoCloseable {
      * Open chunks, each with about 2.5 kB of heap. Above this limit idle ones are closed. A closed
      * chunk that was written needs a fresh epoch for its next use under this lease.
      */
-    private static final int OPEN_MAX = 16_384;
+    static final int OPEN_MAX = 16_384;
 
     /** Pause before asking again for the timestamps of sectors that are being written. */
     private static final long STAMPS_AGAIN_MS = 2;
@@ -156,7 +157,10 @@ public final class ChunkIo implements AutoCloseable {
     private ChunkState state(Want want) {
         synchronized (closed) {
             forgetClosed(want.inode, want.chunkIndex);
-            return chunks.computeIfAbsent(new Place(want.inode, want.chunkIndex), ChunkState::new);
+            ChunkState state =
+                    chunks.computeIfAbsent(new Place(want.inode, want.chunkIndex), ChunkState::new);
+            state.wantedNs = System.nanoTime();
+            return state;
         }
     }
 
@@ -185,16 +189,30 @@ public final class ChunkIo implements AutoCloseable {
         return states.values().stream().map(ChunkState::open).filter(Objects::nonNull).toList();
     }
 
-    /** Closes some idle chunks when there are too many. */
+    /**
+     * Closes some idle chunks when there are too many. Chunks with a replica that is behind go
+     * last: the metadata server then has to repair that replica, which takes longer.
+     */
     private void bound() {
         List<OpenChunk> open = openChunks();
-        int surplus = open.size() - OPEN_MAX;
-        if (surplus > 0) {
-            long sinceNs = System.nanoTime() - IDLE_NS;
-            open.stream()
-                    .filter(chunk -> chunk.isIdle(sinceNs))
-                    .limit(surplus + OPEN_MAX / 8)
-                    .forEach(this::close);
+        long sinceNs = System.nanoTime() - IDLE_NS;
+        if (chunks.size() - open.size() > OPEN_MAX) {
+            synchronized (closed) {
+                chunks.values().removeIf(state -> state.isUnused(sinceNs));
+            }
+        }
+        long weight = open.stream().mapToLong(OpenChunk::weight).sum();
+        if (weight <= OPEN_MAX) {
+            return;
+        }
+        var behind = open.stream().collect(Collectors.partitioningBy(OpenChunk::hasReplicaBehind));
+        for (boolean isBehind : List.of(false, true)) {
+            for (OpenChunk chunk : behind.getOrDefault(isBehind, List.of())) {
+                if (weight > OPEN_MAX - OPEN_MAX / 8 && chunk.isIdle(sinceNs)) {
+                    weight -= chunk.weight();
+                    close(chunk);
+                }
+            }
         }
     }
 

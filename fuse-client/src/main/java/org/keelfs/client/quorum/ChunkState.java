@@ -39,8 +39,16 @@ final class ChunkState {
     @GuardedBy("this")
     private boolean forgotten;
 
+    /** When an opening has last asked for this state. */
+    volatile long wantedNs = System.nanoTime();
+
     ChunkState(Place place) {
         this.place = place;
+    }
+
+    /** Whether the chunk is absent or failed to open, and was not asked for since this time. */
+    synchronized boolean isUnused(long sinceNs) {
+        return open == null && opening == null && wantedNs - sinceNs < 0;
     }
 
     synchronized @Nullable OpenChunk open() {

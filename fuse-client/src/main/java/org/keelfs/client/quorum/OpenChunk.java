@@ -38,6 +38,9 @@ public class OpenChunk {
 
     private static final long RENEW_MARGIN_MAX_MS = 10_000;
 
+    /** So many missed runs take as much heap as the rest of a chunk. */
+    private static final int RUNS_PER_UNIT = 24;
+
     private final Shared shared;
     private final InodeId inode;
     private final long index;
@@ -173,8 +176,18 @@ public class OpenChunk {
             return false;
         }
         synchronized (this) {
-            return !session().inDoubt() && session().behind().isEmpty();
+            return !session().inDoubt();
         }
+    }
+
+    /** Whether some replica waits for a catch-up. */
+    synchronized boolean hasReplicaBehind() {
+        return !session().behind().isEmpty();
+    }
+
+    /** Heap of this chunk, in units of a chunk without missed runs. */
+    synchronized int weight() {
+        return 1 + session().missedCount() / RUNS_PER_UNIT;
     }
 
     /**

@@ -117,16 +117,16 @@ final class DirectoryOperations {
 
     /** Position of the last entry that the stream shows. */
     private long streamEnd(Call call, InodeId inode, long handle, long position, boolean plus) {
-        DirectoryStream stream = handles.stream(handle);
-        if (stream != null) {
-            return stream.end();
+        Long known = handles.streamEnd(handle);
+        if (known != null) {
+            return known;
         }
         CachedDirectory cached = complete(inode);
         long end = cached == null ? -1 : cached.lastPosition();
         if (end < 0) {
             return page(call, inode, handle, position, plus).lastPosition();
         }
-        handles.keepStream(handle, new DirectoryStream(end, null));
+        handles.beginStream(handle, end);
         return end;
     }
 
@@ -189,15 +189,13 @@ final class DirectoryOperations {
     // ---- pages from the server ----
 
     private DirectoryPage page(Call call, InodeId inode, long handle, long position, boolean plus) {
-        DirectoryStream stream = handles.stream(handle);
-        DirectoryPage kept = stream == null ? null : stream.page();
+        DirectoryPage kept = handles.page(handle);
         if (kept != null && kept.covers(position)) {
             return kept;
         }
         call.beforeWait();
         DirectoryPage page = fetch(entriesBehind(inode, position).setAttributes(plus));
-        long end = stream == null ? page.lastPosition() : stream.end();
-        handles.keepStream(handle, new DirectoryStream(end, page));
+        handles.keepPage(handle, page);
         return page;
     }
 

@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import java.util.LinkedHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -33,8 +34,15 @@ final class Handles {
     /** Stands for no handle. */
     static final long NONE = 0;
 
+    /** Pages of listings, up to 180 kB each. A listing that has lost its page reads it again. */
+    static final int PAGES_MAX = 128;
+
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
-    private final ConcurrentHashMap<Long, DirectoryStream> streams = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Long, Long> ends = new ConcurrentHashMap<>();
+
+    /** The least recently used page comes first. Guarded by this. */
+    private final LinkedHashMap<Long, DirectoryPage> pages = new LinkedHashMap<>(16, 0.75f, true);
+
     private final AtomicLong next = new AtomicLong(NONE + 1);
 
     long add(FileHandle handle) {
@@ -51,17 +59,35 @@ final class Handles {
         return files.remove(number);
     }
 
-    /** The listing of a directory handle; null before the first read. */
-    @Nullable DirectoryStream stream(long number) {
-        return streams.get(number);
+    /**
+     * Position of the last entry when the listing began; null before the first read. Later entries
+     * are not shown: a program that renames or copies each entry would meet its new names for ever.
+     */
+    @Nullable Long streamEnd(long number) {
+        return ends.get(number);
     }
 
-    void keepStream(long number, DirectoryStream stream) {
-        streams.put(number, stream);
+    /** Changes nothing if the listing has begun already. */
+    void beginStream(long number, long end) {
+        ends.putIfAbsent(number, end);
+    }
+
+    /** Entries that the listing has read ahead, or null. */
+    synchronized @Nullable DirectoryPage page(long number) {
+        return pages.get(number);
+    }
+
+    synchronized void keepPage(long number, DirectoryPage page) {
+        beginStream(number, page.lastPosition());
+        pages.put(number, page);
+        if (pages.size() > PAGES_MAX) {
+            pages.pollFirstEntry();
+        }
     }
 
     /** The directory handle is closed, or reads from the start again. */
-    void endStream(long number) {
-        streams.remove(number);
+    synchronized void endStream(long number) {
+        ends.remove(number);
+        pages.remove(number);
     }
 }

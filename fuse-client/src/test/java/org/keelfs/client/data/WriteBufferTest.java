@@ -38,7 +38,7 @@ class WriteBufferTest {
         var parts =
                 new DataParts(
                         clients,
-                        MasterKey.random(),
+                        new ChunkKeys(MasterKey.random()),
                         new SectorCipher(),
                         new CleanCache(pool),
                         pool,
