@@ -95,9 +95,11 @@ final class MetadataLink implements AutoCloseable {
 
     private int node;
     private long heartbeatMs = FIRST_HEARTBEAT_MS;
-    private long reportedAtNs;
 
-    /** The first chunk of the next part of a report; 0 between two reports. */
+    /** When the next report is due. This time stays in the past until the last part is sent. */
+    private long reportDueNs;
+
+    /** The first chunk of the next part of a report. */
     private long reportFrom;
 
     private final long startedAtNs = System.nanoTime();
@@ -166,9 +168,7 @@ final class MetadataLink implements AutoCloseable {
             } else {
                 heartbeat();
             }
-            if (node != 0
-                    && (reportFrom != 0
-                            || System.nanoTime() - reportedAtNs >= REPORT_INTERVAL_NS)) {
+            if (node != 0 && System.nanoTime() - reportDueNs >= 0) {
                 report();
             }
             if (silent && node != 0) {
@@ -227,7 +227,7 @@ final class MetadataLink implements AutoCloseable {
                 server.address(),
                 heartbeatMs);
         reportFrom = 0;
-        report();
+        reportDueNs = System.nanoTime();
     }
 
     /** Only a store that seems to be in use elsewhere may become free soon. */
@@ -310,7 +310,9 @@ final class MetadataLink implements AutoCloseable {
         drops.onDrops(reply.getDropsList());
         dropping |= reply.getDropsCount() >= MANY_DROPS;
         reportFrom = last ? 0 : chunks.getLast() + 1;
-        reportedAtNs = System.nanoTime();
+        if (last) {
+            reportDueNs = System.nanoTime() + REPORT_INTERVAL_NS;
+        }
     }
 
     private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
