@@ -16,7 +16,7 @@ import org.keelfs.register.RegisterReply.Reason;
  * to its chunk's thread or lock. Pass late answers to a finished round too: they tell the session
  * which replicas have the run.
  */
-public final class WriteRound extends AskingRound<WriteOutcome> {
+public class WriteRound extends AskingRound<WriteOutcome> {
     private final ChunkSession session;
     private final ReplicaSet set;
     private final RegisterRequest.Write write;

@@ -5,7 +5,6 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.NodeId;
-import org.keelfs.register.ChunkSession;
 import org.keelfs.register.Membership;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -19,7 +18,6 @@ final class RoundRunner<O> implements RoundEffects<O> {
     private final Consumer<Runnable> gate;
     private final Function<NodeId, Membership> membership;
     private final Consumer<O> done;
-    private final @Nullable ChunkSession session;
     private final Round<O> round;
     private long armedNs = Long.MAX_VALUE;
     private @Nullable O outcome;
@@ -32,14 +30,12 @@ final class RoundRunner<O> implements RoundEffects<O> {
             int endpoint,
             Consumer<Runnable> gate,
             Function<NodeId, Membership> membership,
-            @Nullable ChunkSession session,
             Round<O> round,
             Consumer<O> done) {
         this.cluster = cluster;
         this.endpoint = endpoint;
         this.gate = gate;
         this.membership = membership;
-        this.session = session;
         this.round = round;
         this.done = done;
     }
@@ -91,15 +87,14 @@ final class RoundRunner<O> implements RoundEffects<O> {
 
     @Override
     public void send(NodeId to, RegisterRequest request) {
-        var sent = cluster.rules.sent(round, session, request);
-        cluster.trace("%d -> %s %s", endpoint, to, sent);
+        cluster.trace("%d -> %s %s", endpoint, to, request);
         cluster.network.send(
                 endpoint,
                 to.value(),
                 () ->
                         cluster.node(to)
                                 .receive(
-                                        sent,
+                                        request,
                                         membership.apply(to),
                                         reply -> answer(to, request, reply)));
     }
@@ -113,11 +108,7 @@ final class RoundRunner<O> implements RoundEffects<O> {
                                 () -> {
                                     cluster.trace("%d <- %s %s", endpoint, from, reply);
                                     round.onReply(
-                                            from,
-                                            request,
-                                            cluster.rules.atClient(request, reply),
-                                            cluster.scheduler.nowNs(),
-                                            this);
+                                            from, request, reply, cluster.scheduler.nowNs(), this);
                                     settle();
                                 }));
     }

@@ -201,7 +201,7 @@ final class SimClient {
 
     <O> RoundRunner<O> prepare(Round<O> round, @Nullable ChunkSession of, Consumer<O> done) {
         var membership = opener.membership(of);
-        return new RoundRunner<>(cluster, endpoint(), gate(), _ -> membership, of, round, done);
+        return new RoundRunner<>(cluster, endpoint(), gate(), _ -> membership, round, done);
     }
 
     void later(long delayNs, Runnable action) {

@@ -12,7 +12,6 @@ import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReadPlan;
 import org.keelfs.register.ReadRound;
-import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
@@ -125,7 +124,7 @@ final class SimIo {
             client.answer(read, values);
             return;
         }
-        var sources = new ArrayList<>(cluster.rules.sources(part, session.grant().set()));
+        var sources = new ArrayList<>(part.sources());
         Collections.rotate(sources, cluster.scheduler.below(sources.size()));
         var round = new ReadRound(session, part.run(), sources, cluster.times());
         var _ =
@@ -225,13 +224,7 @@ final class SimIo {
     private void write(SimOperation write, ChunkSession session) {
         sent(write, session);
         writing.add(write.run);
-        var round =
-                new WriteRound(
-                        session,
-                        write.run,
-                        session.nextTimestamp(),
-                        payload(write),
-                        cluster.times());
+        var round = cluster.rules.write(session, write.run, payload(write), cluster.times());
         var holder = new ArrayList<RoundRunner<WriteOutcome>>(1);
         var runner =
                 client.prepare(
@@ -286,7 +279,8 @@ final class SimIo {
 
     private void sharedWrite(SimOperation write, ChunkSession session) {
         sent(write, session);
-        var round = new SharedWriteRound(session, write.run, _ -> payload(write), cluster.times());
+        var round =
+                cluster.rules.sharedWrite(session, write.run, _ -> payload(write), cluster.times());
         var _ =
                 client.run(
                         round,

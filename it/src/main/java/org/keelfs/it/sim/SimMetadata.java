@@ -444,7 +444,6 @@ final class SimMetadata implements SimLeases.Port {
                                                 : Membership.NEWEST,
                                         0,
                                         origin),
-                        null,
                         round,
                         done)
                 .start();

@@ -129,32 +129,26 @@ final class SimNode {
     }
 
     private ReplicaEffects<Consumer<RegisterReply>> effects() {
-        var real =
-                new ReplicaEffects<Consumer<RegisterReply>>() {
-                    @Override
-                    public long append(ReplicaRecord record) {
-                        long position = disk.append(record);
-                        table.apply(record, position);
-                        return position;
-                    }
+        return new ReplicaEffects<Consumer<RegisterReply>>() {
+            @Override
+            public long append(ReplicaRecord record) {
+                long position = disk.append(record);
+                table.apply(record, position);
+                return position;
+            }
 
-                    @Override
-                    public void reply(
-                            Consumer<RegisterReply> to, RegisterReply reply, long position) {
-                        whenDurable(position, () -> to.accept(reply));
-                    }
+            @Override
+            public void reply(Consumer<RegisterReply> to, RegisterReply reply, long position) {
+                whenDurable(position, () -> to.accept(reply));
+            }
 
-                    @Override
-                    public void replyValues(
-                            Consumer<RegisterReply> to,
-                            ChunkId chunk,
-                            SectorRun run,
-                            long position) {
-                        var values = new RegisterReply.Values(table.values(chunk, run));
-                        whenDurable(position, () -> to.accept(values));
-                    }
-                };
-        return cluster.rules.atDisk(real, table);
+            @Override
+            public void replyValues(
+                    Consumer<RegisterReply> to, ChunkId chunk, SectorRun run, long position) {
+                var values = new RegisterReply.Values(table.values(chunk, run));
+                whenDurable(position, () -> to.accept(values));
+            }
+        };
     }
 
     private void whenDurable(long position, Runnable action) {

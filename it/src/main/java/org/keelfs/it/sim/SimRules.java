@@ -7,6 +7,7 @@ import org.keelfs.layout.Epochs;
 import org.keelfs.layout.Fences;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.Payload;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
@@ -15,10 +16,8 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.ReadPlan;
-import org.keelfs.register.RegisterReply;
-import org.keelfs.register.RegisterRequest;
-import org.keelfs.register.ReplicaEffects;
+import org.keelfs.register.PayloadSource;
+import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.Round;
@@ -26,12 +25,15 @@ import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SharedReadRound;
+import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.register.WriteOutcome;
+import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 
 /**
- * The correct decisions of a simulated cluster. A mutant overrides one of them. To change the
- * decision of a machine, the mutant returns a subclass of this machine.
+ * Makes the product's machines for a simulated cluster. A mutant returns a broken subclass or
+ * decorator in place of one machine.
  */
 public class SimRules {
     /** A few rounds; longer than any deadline of the swarm. */
@@ -70,10 +72,6 @@ public class SimRules {
         return new ReplicaRegister<>(table);
     }
 
-    public <R> ReplicaEffects<R> atDisk(ReplicaEffects<R> effects, ReplicaTable table) {
-        return effects;
-    }
-
     /** Whether tables are inconsistent on purpose, so that their invariants mean nothing. */
     public boolean breaksTables() {
         return false;
@@ -97,22 +95,17 @@ public class SimRules {
         return new CatchUp(session, target, times);
     }
 
-    public RegisterReply atClient(RegisterRequest request, RegisterReply reply) {
-        return reply;
+    public WriteRound write(
+            ChunkSession session, SectorRun run, @Nullable Payload payload, RoundTimes times) {
+        return new WriteRound(session, run, session.nextTimestamp(), payload, times);
     }
 
-    /** The request that is really sent. The round takes the answer for that of its own request. */
-    public RegisterRequest sent(
-            Round<?> round, @Nullable ChunkSession session, RegisterRequest request) {
-        return request;
+    public Round<WriteOutcome> sharedWrite(
+            ChunkSession session, SectorRun run, PayloadSource payload, RoundTimes times) {
+        return new SharedWriteRound(session, run, payload, times);
     }
 
-    /** The replicas that a read asks. */
-    public List<NodeId> sources(ReadPlan.Part part, ReplicaSet set) {
-        return part.sources();
-    }
-
-    public SharedReadRound sharedRead(
+    public Round<ReadOutcome> sharedRead(
             ChunkSession session, SectorRun run, List<NodeId> order, RoundTimes times) {
         return new SharedReadRound(session, run, order, times);
     }

@@ -1,30 +1,30 @@
 package org.keelfs.it.sim.mutant;
 
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.ReadPlan;
+import org.keelfs.register.PayloadSource;
+import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.Round;
+import org.keelfs.register.RoundEffects;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
-import org.keelfs.register.SharedReadRound;
-import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.register.WriteOutcome;
+import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 
 /** Clients that break one rule. */
@@ -129,41 +129,21 @@ final class ClientMutants {
 
     /** A write that is sent again gets a new timestamp, though others may have written since. */
     static final class NewTimestampOnRetry extends SimRules {
-        private final Map<RegisterRequest, Integer> sent = new HashMap<>();
-
         @Override
-        public RegisterRequest sent(
-                Round<?> round, @Nullable ChunkSession session, RegisterRequest request) {
-            return round instanceof SharedWriteRound
-                            && session != null
-                            && request instanceof RegisterRequest.Write write
-                            && sent.merge(write, 1, Integer::sum)
-                                    > session.grant().set().nodes().size()
-                    ? withNewTimestamp(write, session)
-                    : request;
+        public Round<WriteOutcome> sharedWrite(
+                ChunkSession session, SectorRun run, PayloadSource payload, RoundTimes times) {
+            int firstWrites = session.grant().set().size();
+            return new RestampingRound<>(
+                    super.sharedWrite(session, run, payload, times), session, firstWrites);
         }
-    }
-
-    private static RegisterRequest withNewTimestamp(
-            RegisterRequest.Write write, ChunkSession session) {
-        return new RegisterRequest.Write(
-                write.chunk(),
-                write.epoch(),
-                write.run(),
-                session.nextTimestamp(),
-                write.payload());
     }
 
     /** Imposes a value under a timestamp of the reader. */
     static final class ImposesWithNewTimestamp extends SimRules {
         @Override
-        public RegisterRequest sent(
-                Round<?> round, @Nullable ChunkSession session, RegisterRequest request) {
-            return round instanceof SharedReadRound
-                            && session != null
-                            && request instanceof RegisterRequest.Write write
-                    ? withNewTimestamp(write, session)
-                    : request;
+        public Round<ReadOutcome> sharedRead(
+                ChunkSession session, SectorRun run, List<NodeId> order, RoundTimes times) {
+            return new RestampingRound<>(super.sharedRead(session, run, order, times), session, 0);
         }
     }
 
@@ -194,7 +174,7 @@ final class ClientMutants {
         }
     }
 
-    /** STALE or UNSEALED counts as an acknowledgement. */
+    /** A write counts STALE or UNSEALED as an acknowledgement. */
     static final class RefusalCounts extends SimRules {
         private final Class<? extends RegisterReply> refusal;
 
@@ -203,23 +183,33 @@ final class ClientMutants {
         }
 
         @Override
-        public RegisterReply atClient(RegisterRequest request, RegisterReply reply) {
-            if (!refusal.isInstance(reply)) {
-                return reply;
-            }
-            return switch (request) {
-                case RegisterRequest.Write _ -> new RegisterReply.Stored(0, null);
-                case RegisterRequest.Probe _ -> new RegisterReply.ProbeOk();
-                default -> reply;
+        public WriteRound write(
+                ChunkSession session, SectorRun run, @Nullable Payload payload, RoundTimes times) {
+            return new WriteRound(session, run, session.nextTimestamp(), payload, times) {
+                @Override
+                public void onReply(
+                        NodeId from,
+                        RegisterRequest request,
+                        RegisterReply reply,
+                        long nowNs,
+                        RoundEffects<WriteOutcome> out) {
+                    var counted =
+                            refusal.isInstance(reply) ? new RegisterReply.Stored(0, null) : reply;
+                    super.onReply(from, request, counted, nowNs, out);
+                }
             };
         }
     }
 
     /** Asks any replica for bytes, whatever it missed. */
-    static final class ReadsFromAny extends SimRules {
+    static final class ReadsFromAny extends SimRules.SimSession {
+        ReadsFromAny(SimRules.SessionParts parts) {
+            super(parts);
+        }
+
         @Override
-        public List<NodeId> sources(ReadPlan.Part part, ReplicaSet set) {
-            return set.nodes();
+        public boolean readable(NodeId node, SectorRun run) {
+            return true;
         }
     }
 }

@@ -109,7 +109,8 @@ public enum Mutant {
                 o.shared = true;
             }),
     READS_BEFORE_OPEN(ClientMutants.OpensEarly::new, Mutant::losses),
-    READS_FROM_A_REPLICA_THAT_MISSED(ClientMutants.ReadsFromAny::new, Mutant::alone),
+    READS_FROM_A_REPLICA_THAT_MISSED(
+            () -> new ClientMutants.WithSession(ClientMutants.ReadsFromAny::new), Mutant::alone),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
     REPLICA_LEFT_BEHIND(ServerMutants.MendsMajority::new, Mutant::losses),
     INSTALL_HALF_APPLIED(

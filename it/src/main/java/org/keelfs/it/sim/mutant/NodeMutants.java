@@ -2,6 +2,7 @@ package org.keelfs.it.sim.mutant;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.model.ChunkId;
@@ -25,6 +26,22 @@ import org.keelfs.register.ValueRun;
 /** Storage nodes that break one rule. */
 final class NodeMutants {
     private NodeMutants() {}
+
+    /** A replica that answers requests with wrong effects. */
+    private static final class WrongReplica<R> extends ReplicaRegister<R> {
+        private final UnaryOperator<ReplicaEffects<R>> fault;
+
+        WrongReplica(ReplicaTable table, UnaryOperator<ReplicaEffects<R>> fault) {
+            super(table);
+            this.fault = fault;
+        }
+
+        @Override
+        public void onRequest(
+                R token, RegisterRequest request, Membership membership, ReplicaEffects<R> out) {
+            super.onRequest(token, request, membership, fault.apply(out));
+        }
+    }
 
     /** Forwards all effects. Subclasses change one of them. */
     private static class Passing<R> implements ReplicaEffects<R> {
@@ -59,7 +76,11 @@ final class NodeMutants {
         }
 
         @Override
-        public <R> ReplicaEffects<R> atDisk(ReplicaEffects<R> effects, ReplicaTable table) {
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new WrongReplica<R>(table, this::broken);
+        }
+
+        private <R> ReplicaEffects<R> broken(ReplicaEffects<R> effects) {
             return new Passing<>(effects) {
                 private boolean appended;
 
@@ -168,7 +189,11 @@ final class NodeMutants {
     /** A trim forgets the sector instead of keeping a hole with its timestamp. */
     static final class TrimAsDeletion extends SimRules {
         @Override
-        public <R> ReplicaEffects<R> atDisk(ReplicaEffects<R> effects, ReplicaTable table) {
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new WrongReplica<R>(table, this::broken);
+        }
+
+        private <R> ReplicaEffects<R> broken(ReplicaEffects<R> effects) {
             return new Passing<>(effects) {
                 @Override
                 public long append(ReplicaRecord record) {
@@ -205,7 +230,11 @@ final class NodeMutants {
         }
 
         @Override
-        public <R> ReplicaEffects<R> atDisk(ReplicaEffects<R> effects, ReplicaTable table) {
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new WrongReplica<R>(table, this::broken);
+        }
+
+        private <R> ReplicaEffects<R> broken(ReplicaEffects<R> effects) {
             return new Passing<>(effects) {
                 @Override
                 public long append(ReplicaRecord record) {
