@@ -124,8 +124,7 @@ public final class RpcTransport implements AutoCloseable {
      */
     public RpcServer listen(InetSocketAddress address, RpcAuthority authority, RpcHandler handler)
             throws IOException {
-        var server = new ServerPort(this, authority, handler);
-        server.bind(address);
+        var server = new ServerPort(this, address, new Acceptor(this, authority, handler));
         open.add(server);
         return server;
     }
