@@ -83,12 +83,12 @@ public final class ChunkIo implements AutoCloseable {
 
     private final LayoutSource layouts;
     private final RoundTicker ticker;
-    final NodeConnections nodes;
-    final QuorumConfig config;
-    final ScheduledExecutorService timer;
-    final Executor workers;
-    final ChunkOpener opener;
-    final ChunkRepair repair;
+    private final NodeConnections nodes;
+    private final QuorumConfig config;
+    private final Executor workers;
+    private final ChunkOpener opener;
+    private final ChunkRepair repair;
+    private final ChunkReader reader;
 
     /**
      * Open chunks, each with about 2.5 kB of heap. Above this limit idle ones are closed. A closed
@@ -99,7 +99,7 @@ public final class ChunkIo implements AutoCloseable {
     /** Pause before asking again for the timestamps of sectors that are being written. */
     private static final long STAMPS_AGAIN_MS = 2;
 
-    private static final long BOUND_MS = 1_000;
+    private static final long SWEEP_MS = 1_000;
 
     /** A node that takes longer is a reason to wait. */
     private static final long NOTABLE_NS = 300_000_000;
@@ -115,7 +115,7 @@ public final class ChunkIo implements AutoCloseable {
 
     private static final long LOOK_NS = 50_000;
 
-    private final ScheduledFuture<?> bounding;
+    private final ScheduledFuture<?> sweeping;
 
     /** In the order of files, so that forgetting a file costs only its own chunks. */
     private final ConcurrentNavigableMap<Place, ChunkState> chunks = new ConcurrentSkipListMap<>();
@@ -136,17 +136,19 @@ public final class ChunkIo implements AutoCloseable {
         this.config = config;
         this.layouts = layouts;
         this.nodes = nodes;
-        this.timer = timer;
         this.workers = workers;
         this.ticker = new RoundTicker(timer);
         this.opener = new ChunkOpener(layouts, nodes, ticker, config, timer);
-        this.repair = new ChunkRepair(this);
-        this.bounding =
+        this.repair = new ChunkRepair(config, nodes, opener);
+        this.reader = new ChunkReader(config, nodes, opener, repair, timer, workers);
+        this.sweeping =
                 timer.scheduleWithFixedDelay(
-                        () -> workers.execute(this::bound),
-                        BOUND_MS,
-                        BOUND_MS,
-                        TimeUnit.MILLISECONDS);
+                        this::sweep, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
+    }
+
+    private void sweep() {
+        workers.execute(this::bound);
+        workers.execute(() -> repair.sweep(openChunks()));
     }
 
     /** Rounds of this mount, for metrics. */
@@ -263,7 +265,7 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** Opens a chunk again because its epoch has ended. */
-    CompletableFuture<Opened> reopen(OpenChunk chunk) {
+    private CompletableFuture<Opened> reopen(OpenChunk chunk) {
         return openEach(List.of(Want.of(chunk.inode(), chunk.index(), Use.READ))).getFirst();
     }
 
@@ -353,7 +355,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /** Reads a run. Uses replicas in {@code avoid} only when no other replica can answer. */
     public CompletableFuture<ReadValues> read(OpenChunk chunk, SectorRun run, List<NodeId> avoid) {
-        return new ChunkReader(this, chunk, run, avoid).start();
+        return reader.read(chunk, run, avoid, this::reopen);
     }
 
     /** The written runs with their timestamps, ascending, holes included. */
@@ -505,8 +507,7 @@ public final class ChunkIo implements AutoCloseable {
 
     @Override
     public void close() {
-        bounding.cancel(false);
-        repair.close();
+        sweeping.cancel(false);
         ticker.close();
         nodes.close();
     }

@@ -3,6 +3,8 @@ package org.keelfs.client.quorum;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -21,10 +23,7 @@ import org.keelfs.register.ValueRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * One read. It plans and runs rounds until the read is answered or its time is over. Confined to
- * its futures.
- */
+/** Reads runs of chunks from their replicas. Thread-safe. */
 final class ChunkReader {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkReader.class);
 
@@ -36,217 +35,256 @@ final class ChunkReader {
     /** Sectors to read from one replica before the next replica's turn. */
     private static final int TURN_SECTORS = 256;
 
-    private final ChunkIo io;
-    private final SectorRun run;
-    private final List<NodeId> avoid;
-    private final long deadlineNs;
-    private final CompletableFuture<ReadValues> result = new CompletableFuture<>();
-    private OpenChunk chunk;
-    private long againMs = AGAIN_FIRST_MS;
+    private final QuorumConfig config;
+    private final NodeConnections nodes;
+    private final ChunkOpener opener;
+    private final ChunkRepair repair;
+    private final ScheduledExecutorService timer;
+    private final Executor workers;
 
-    ChunkReader(ChunkIo io, OpenChunk chunk, SectorRun run, List<NodeId> avoid) {
-        this.io = io;
-        this.chunk = chunk;
-        this.run = run;
-        this.avoid = avoid;
-        this.deadlineNs = System.nanoTime() + io.config.operationTimeoutMs() * 1_000_000;
+    /** Opens a chunk again because its epoch has ended. */
+    interface Reopener {
+        CompletableFuture<ChunkIo.Opened> reopen(OpenChunk chunk);
     }
 
-    CompletableFuture<ReadValues> start() {
-        attempt();
-        return result;
+    ChunkReader(
+            QuorumConfig config,
+            NodeConnections nodes,
+            ChunkOpener opener,
+            ChunkRepair repair,
+            ScheduledExecutorService timer,
+            Executor workers) {
+        this.config = config;
+        this.nodes = nodes;
+        this.opener = opener;
+        this.repair = repair;
+        this.timer = timer;
+        this.workers = workers;
     }
 
-    private void attempt() {
-        try {
-            switch (plan()) {
-                case ReadPlan.Zeros() -> result.complete(empty());
-                case ReadPlan.Ask(var parts) when onlyAvoided(parts) -> {
-                    io.repair.catchUp(chunk);
-                    again("the replicas that have all of it are damaged");
+    CompletableFuture<ReadValues> read(
+            OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
+        var read = new RunRead(chunk, run, avoid, reopener);
+        read.attempt();
+        return read.result;
+    }
+
+    /**
+     * One read. It plans and runs rounds until the read is answered or its time is over. Confined
+     * to its futures.
+     */
+    private final class RunRead {
+        private final SectorRun run;
+        private final List<NodeId> avoid;
+        private final Reopener reopener;
+        private final long deadlineNs;
+        private final CompletableFuture<ReadValues> result = new CompletableFuture<>();
+        private OpenChunk chunk;
+        private long againMs = AGAIN_FIRST_MS;
+
+        RunRead(OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
+            this.chunk = chunk;
+            this.run = run;
+            this.avoid = avoid;
+            this.reopener = reopener;
+            this.deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
+        }
+
+        private void attempt() {
+            try {
+                switch (plan()) {
+                    case ReadPlan.Zeros() -> result.complete(empty());
+                    case ReadPlan.Ask(var parts) when onlyAvoided(parts) -> {
+                        repair.catchUp(chunk);
+                        again("the replicas that have all of it are damaged");
+                    }
+                    case ReadPlan.Ask(var parts) -> ask(parts);
+                    case ReadPlan.Settle(var unsettled) -> settle(unsettled);
+                    case ReadPlan.NoSource(var part) -> {
+                        repair.catchUp(chunk);
+                        reopenOrRetry(List.of(), "no replica has all of " + part);
+                    }
                 }
-                case ReadPlan.Ask(var parts) -> ask(parts);
-                case ReadPlan.Settle(var unsettled) -> settle(unsettled);
-                case ReadPlan.NoSource(var part) -> {
-                    io.repair.catchUp(chunk);
-                    reopenOrRetry(List.of(), "no replica has all of " + part);
+            } catch (RuntimeException e) {
+                result.completeExceptionally(e);
+            }
+        }
+
+        /** Waits for writes in flight. A write that is not sent any more ends with its epoch. */
+        private void settle(List<StampRun> unsettled) {
+            reopenOrRetry(unsettled, "writes of " + unsettled.getFirst().run() + " are in doubt");
+        }
+
+        private void reopenOrRetry(List<StampRun> unsettled, String why) {
+            if (againMs > AGAIN_FIRST_MS && chunk.needsFreshEpoch(unsettled)) {
+                LOG.info("{} gets a fresh epoch: {}", chunk.id(), why);
+                chunk.endEpoch();
+                againMs = AGAIN_FIRST_MS;
+                reopen();
+            } else {
+                again(why);
+            }
+        }
+
+        /**
+         * Whether a part can only come from a replica to avoid, while another replica can still
+         * catch up.
+         */
+        private boolean onlyAvoided(List<ReadPlan.Part> parts) {
+            if (avoid.isEmpty() || againMs >= AGAIN_MAX_MS) {
+                return false;
+            }
+            OpenChunk now = chunk;
+            synchronized (now) {
+                return !now.session().behind().isEmpty()
+                        && parts.stream().anyMatch(part -> avoid.containsAll(part.sources()));
+            }
+        }
+
+        private ReadValues empty() {
+            return new ReadValues(chunk.grant().set().nodes().getFirst(), List.of(), List.of());
+        }
+
+        private ReadPlan plan() {
+            OpenChunk now = chunk;
+            synchronized (now) {
+                return now.session().readPlan(run);
+            }
+        }
+
+        private void ask(List<ReadPlan.Part> parts) {
+            var drivers = new ArrayList<RoundDriver<?>>();
+            var outcomes = new ArrayList<CompletableFuture<ReadOutcome>>();
+            for (ReadPlan.Part part : parts) {
+                var round = new ReadRound(chunk.session(), part.run(), sources(part), times());
+                var driver = new RoundDriver<>(chunk, round);
+                drivers.add(driver);
+                outcomes.add(opener.rounds().timed(RoundStatistics.Kind.READ, driver.start()));
+            }
+            var _ =
+                    CompletableFuture.allOf(outcomes.toArray(CompletableFuture[]::new))
+                            .whenComplete((_, thrown) -> onOutcomes(drivers, outcomes, thrown));
+        }
+
+        private RoundTimes times() {
+            return chunk.isMajorityLost()
+                    ? opener.times(config.hedgeMs(), 2 * config.hedgeMs())
+                    : opener.times(config.hedgeMs());
+        }
+
+        /**
+         * Replicas for this part. One with a known bad sector is used only if no other replica has
+         * the data: otherwise its bad bytes could arrive before the good ones of a slower replica.
+         */
+        private List<NodeId> sources(ReadPlan.Part part) {
+            var good = new ArrayList<>(part.sources());
+            good.removeAll(avoid);
+            int turn = (int) (chunk.id().value() + part.run().first() / TURN_SECTORS);
+            return nodes.order(good.isEmpty() ? part.sources() : good, turn);
+        }
+
+        private void onOutcomes(
+                List<RoundDriver<?>> drivers,
+                List<CompletableFuture<ReadOutcome>> outcomes,
+                @Nullable Throwable thrown) {
+            boolean answered = false;
+            try {
+                if (thrown != null) {
+                    result.completeExceptionally(Futures.cause(thrown));
+                    return;
+                }
+                answered = accept(drivers, outcomes.stream().map(CompletableFuture::join).toList());
+            } catch (RuntimeException e) {
+                LOG.error("a read of {} failed: a bug", chunk.id(), e);
+                result.completeExceptionally(e);
+            } finally {
+                if (!answered) {
+                    drivers.forEach(RoundDriver::release);
                 }
             }
-        } catch (RuntimeException e) {
-            result.completeExceptionally(e);
         }
-    }
 
-    /** Waits for writes in flight. A write that is not sent any more ends with its epoch. */
-    private void settle(List<StampRun> unsettled) {
-        reopenOrRetry(unsettled, "writes of " + unsettled.getFirst().run() + " are in doubt");
-    }
-
-    private void reopenOrRetry(List<StampRun> unsettled, String why) {
-        if (againMs > AGAIN_FIRST_MS && chunk.needsFreshEpoch(unsettled)) {
-            LOG.info("{} gets a fresh epoch: {}", chunk.id(), why);
-            chunk.endEpoch();
-            againMs = AGAIN_FIRST_MS;
-            reopen();
-        } else {
-            again(why);
+        /** Returns whether the caller got the values. */
+        private boolean accept(List<RoundDriver<?>> drivers, List<ReadOutcome> outcomes) {
+            var values = new ArrayList<ValueRun>();
+            NodeId source = chunk.grant().set().nodes().getFirst();
+            for (ReadOutcome outcome : outcomes) {
+                switch (outcome) {
+                    case ReadOutcome.Answered(var part, var from, var damaged) -> {
+                        source = from;
+                        values.addAll(part);
+                        onDamaged(damaged);
+                    }
+                    case ReadOutcome.Written _ ->
+                            throw new IllegalStateException("timestamps in place of bytes");
+                    case ReadOutcome.InDoubt(var unsettled) -> {
+                        settle(unsettled);
+                        return false;
+                    }
+                    case ReadOutcome.NoSource(var damaged) -> {
+                        onDamaged(damaged);
+                        repair.catchUp(chunk);
+                        again("no replica can read it");
+                        return false;
+                    }
+                    case StaleEpoch _ -> {
+                        reopen();
+                        return false;
+                    }
+                    case QuorumLost(var silent) -> {
+                        chunk.onMajorityLost();
+                        fail("no majority; no answer from " + nodes.describe(silent));
+                        return false;
+                    }
+                }
+            }
+            return result.complete(new ReadValues(source, values, drivers));
         }
-    }
 
-    /**
-     * Whether a part can only come from a replica to avoid, while another replica can still catch
-     * up.
-     */
-    private boolean onlyAvoided(List<ReadPlan.Part> parts) {
-        if (avoid.isEmpty() || againMs >= AGAIN_MAX_MS) {
-            return false;
+        private void onDamaged(List<NodeId> damaged) {
+            repair.onDamaged(chunk, run, damaged, () -> read(chunk, run, damaged, reopener));
         }
-        OpenChunk now = chunk;
-        synchronized (now) {
-            return !now.session().behind().isEmpty()
-                    && parts.stream().anyMatch(part -> avoid.containsAll(part.sources()));
-        }
-    }
 
-    private ReadValues empty() {
-        return new ReadValues(chunk.grant().set().nodes().getFirst(), List.of(), List.of());
-    }
-
-    private ReadPlan plan() {
-        OpenChunk now = chunk;
-        synchronized (now) {
-            return now.session().readPlan(run);
-        }
-    }
-
-    private void ask(List<ReadPlan.Part> parts) {
-        var drivers = new ArrayList<RoundDriver<?>>();
-        var outcomes = new ArrayList<CompletableFuture<ReadOutcome>>();
-        for (ReadPlan.Part part : parts) {
-            var round = new ReadRound(chunk.session(), part.run(), sources(part), times());
-            var driver = new RoundDriver<>(chunk, round);
-            drivers.add(driver);
-            outcomes.add(io.opener.rounds().timed(RoundStatistics.Kind.READ, driver.start()));
-        }
-        var _ =
-                CompletableFuture.allOf(outcomes.toArray(CompletableFuture[]::new))
-                        .whenComplete((_, thrown) -> onOutcomes(drivers, outcomes, thrown));
-    }
-
-    private RoundTimes times() {
-        return chunk.isMajorityLost()
-                ? io.opener.times(io.config.hedgeMs(), 2 * io.config.hedgeMs())
-                : io.opener.times(io.config.hedgeMs());
-    }
-
-    /**
-     * Replicas for this part. One with a known bad sector is used only if no other replica has the
-     * data: otherwise its bad bytes could arrive before the good ones of a slower replica.
-     */
-    private List<NodeId> sources(ReadPlan.Part part) {
-        var good = new ArrayList<>(part.sources());
-        good.removeAll(avoid);
-        int turn = (int) (chunk.id().value() + part.run().first() / TURN_SECTORS);
-        return io.nodes.order(good.isEmpty() ? part.sources() : good, turn);
-    }
-
-    private void onOutcomes(
-            List<RoundDriver<?>> drivers,
-            List<CompletableFuture<ReadOutcome>> outcomes,
-            @Nullable Throwable thrown) {
-        boolean answered = false;
-        try {
-            if (thrown != null) {
-                result.completeExceptionally(Futures.cause(thrown));
+        private void again(String why) {
+            if (System.nanoTime() - deadlineNs >= 0) {
+                fail(why);
                 return;
             }
-            answered = accept(drivers, outcomes.stream().map(CompletableFuture::join).toList());
-        } catch (RuntimeException e) {
-            LOG.error("a read of {} failed: a bug", chunk.id(), e);
-            result.completeExceptionally(e);
-        } finally {
-            if (!answered) {
-                drivers.forEach(RoundDriver::release);
+            var _ =
+                    timer.schedule(
+                            () -> workers.execute(this::attempt), againMs, TimeUnit.MILLISECONDS);
+            againMs = Math.min(AGAIN_MAX_MS, 2 * againMs);
+        }
+
+        private void reopen() {
+            if (System.nanoTime() - deadlineNs >= 0) {
+                fail("its epoch passes again and again");
+                return;
+            }
+            var _ =
+                    reopener.reopen(chunk)
+                            .thenAccept(this::onReopened)
+                            .exceptionally(
+                                    thrown -> {
+                                        result.completeExceptionally(Futures.cause(thrown));
+                                        return null;
+                                    });
+        }
+
+        private void onReopened(ChunkIo.Opened opened) {
+            OpenChunk next = opened.chunk();
+            if (next != null && next.id().equals(chunk.id())) {
+                chunk = next;
+                attempt();
+            } else {
+                fail("it was replaced while it was read");
             }
         }
-    }
 
-    /** Returns whether the caller got the values. */
-    private boolean accept(List<RoundDriver<?>> drivers, List<ReadOutcome> outcomes) {
-        var values = new ArrayList<ValueRun>();
-        NodeId source = chunk.grant().set().nodes().getFirst();
-        for (ReadOutcome outcome : outcomes) {
-            switch (outcome) {
-                case ReadOutcome.Answered(var part, var from, var damaged) -> {
-                    source = from;
-                    values.addAll(part);
-                    io.repair.onDamaged(chunk, run, damaged);
-                }
-                case ReadOutcome.Written _ ->
-                        throw new IllegalStateException("timestamps in place of bytes");
-                case ReadOutcome.InDoubt(var unsettled) -> {
-                    settle(unsettled);
-                    return false;
-                }
-                case ReadOutcome.NoSource(var damaged) -> {
-                    io.repair.onDamaged(chunk, run, damaged);
-                    io.repair.catchUp(chunk);
-                    again("no replica can read it");
-                    return false;
-                }
-                case StaleEpoch _ -> {
-                    reopen();
-                    return false;
-                }
-                case QuorumLost(var silent) -> {
-                    chunk.onMajorityLost();
-                    fail("no majority; no answer from " + io.nodes.describe(silent));
-                    return false;
-                }
-            }
+        private void fail(String why) {
+            String what = chunk.id() + " " + run + " cannot be read: " + why;
+            nodes.warn(what);
+            result.completeExceptionally(new FsException(Errno.EIO, what));
         }
-        return result.complete(new ReadValues(source, values, drivers));
-    }
-
-    private void again(String why) {
-        if (System.nanoTime() - deadlineNs >= 0) {
-            fail(why);
-            return;
-        }
-        var _ =
-                io.timer.schedule(
-                        () -> io.workers.execute(this::attempt), againMs, TimeUnit.MILLISECONDS);
-        againMs = Math.min(AGAIN_MAX_MS, 2 * againMs);
-    }
-
-    private void reopen() {
-        if (System.nanoTime() - deadlineNs >= 0) {
-            fail("its epoch passes again and again");
-            return;
-        }
-        var _ =
-                io.reopen(chunk)
-                        .thenAccept(this::onReopened)
-                        .exceptionally(
-                                thrown -> {
-                                    result.completeExceptionally(Futures.cause(thrown));
-                                    return null;
-                                });
-    }
-
-    private void onReopened(ChunkIo.Opened opened) {
-        OpenChunk next = opened.chunk();
-        if (next != null && next.id().equals(chunk.id())) {
-            chunk = next;
-            attempt();
-        } else {
-            fail("it was replaced while it was read");
-        }
-    }
-
-    private void fail(String why) {
-        String what = chunk.id() + " " + run + " cannot be read: " + why;
-        io.nodes.warn(what);
-        result.completeExceptionally(new FsException(Errno.EIO, what));
     }
 }

@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.NodeId;
@@ -27,10 +27,8 @@ import org.slf4j.LoggerFactory;
  * Brings replicas up to date that missed runs (R5, R7), and restores sectors that replicas lost.
  * Works in the background. Thread-safe.
  */
-final class ChunkRepair implements AutoCloseable {
+final class ChunkRepair {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkRepair.class);
-
-    private static final long SWEEP_MS = 1_000;
 
     /**
      * Catch-ups at a time. Enough to keep a returned node busy, and few enough to leave room for
@@ -48,7 +46,9 @@ final class ChunkRepair implements AutoCloseable {
 
     private record Damage(OpenChunk chunk, SectorRun run, NodeId node) {}
 
-    private final ChunkIo io;
+    private final QuorumConfig config;
+    private final NodeConnections nodes;
+    private final ChunkOpener opener;
     private final Semaphore permits = new Semaphore(CATCH_UPS_MAX);
     private final Set<Target> underWay = ConcurrentHashMap.newKeySet();
 
@@ -60,24 +60,19 @@ final class ChunkRepair implements AutoCloseable {
     /** Replicas that were behind at the last sweep, and since when. Guarded by this. */
     private Map<Target, Long> behindSince = Map.of();
 
-    private final ScheduledFuture<?> sweeping;
-
-    ChunkRepair(ChunkIo io) {
-        this.io = io;
-        this.sweeping =
-                io.timer.scheduleWithFixedDelay(
-                        () -> io.workers.execute(this::sweep),
-                        SWEEP_MS,
-                        SWEEP_MS,
-                        TimeUnit.MILLISECONDS);
+    ChunkRepair(QuorumConfig config, NodeConnections nodes, ChunkOpener opener) {
+        this.config = config;
+        this.nodes = nodes;
+        this.opener = opener;
     }
 
-    private synchronized void sweep() {
+    /** Starts catch-ups for the replicas that are behind. Call it every second. */
+    synchronized void sweep(List<OpenChunk> open) {
         try {
             long nowNs = System.nanoTime();
             var behind = new HashMap<Target, Long>();
             due.clear();
-            for (OpenChunk chunk : io.openChunks()) {
+            for (OpenChunk chunk : open) {
                 if (chunk.grant().mode() == ChunkGrant.Mode.WRITE && chunk.stale() == 0) {
                     for (NodeId node : behind(chunk)) {
                         var target = new Target(chunk, node);
@@ -144,7 +139,7 @@ final class ChunkRepair implements AutoCloseable {
             permits.release();
             return;
         }
-        var round = new CatchUp(chunk.session(), node, io.opener.times(io.config.attemptMs()));
+        var round = new CatchUp(chunk.session(), node, opener.times(config.attemptMs()));
         var driver = new RoundDriver<>(chunk, round);
         var _ =
                 driver.start()
@@ -173,17 +168,22 @@ final class ChunkRepair implements AutoCloseable {
     /**
      * Reads the run from another replica and writes it, with its original timestamps, to the
      * replicas that lost it.
+     *
+     * @param read reads the run and avoids the damaged replicas
      */
-    void onDamaged(OpenChunk chunk, SectorRun run, List<NodeId> damaged) {
+    void onDamaged(
+            OpenChunk chunk,
+            SectorRun run,
+            List<NodeId> damaged,
+            Supplier<CompletableFuture<ReadValues>> read) {
         for (NodeId node : damaged) {
             var damage = new Damage(chunk, run, node);
             if (!beingRepaired.add(damage)) {
                 continue;
             }
-            LOG.warn("{} {} is damaged at {}", chunk.id(), run, io.nodes.describe(List.of(node)));
+            LOG.warn("{} {} is damaged at {}", chunk.id(), run, nodes.describe(List.of(node)));
             var _ =
-                    new ChunkReader(io, chunk, run, damaged)
-                            .start()
+                    read.get()
                             .whenComplete(
                                     (values, _) -> {
                                         beingRepaired.remove(damage);
@@ -213,7 +213,7 @@ final class ChunkRepair implements AutoCloseable {
             LOG.warn(
                     "{} at {} has bytes with a wrong tag; they are replaced",
                     chunk.id(),
-                    io.nodes.describe(List.of(node)));
+                    nodes.describe(List.of(node)));
             for (ValueRun value : values.values()) {
                 if (!value.isHole()) {
                     send(chunk, node, value, true);
@@ -231,7 +231,7 @@ final class ChunkRepair implements AutoCloseable {
                         value.timestamp(),
                         value.payload(),
                         repair);
-        NodeLink link = io.nodes.link(node);
+        NodeLink link = nodes.link(node);
         NodeLink.retain(write);
         link.send(chunk::capability, List.of(write), new RepairSink());
     }
@@ -248,10 +248,5 @@ final class ChunkRepair implements AutoCloseable {
         public void onFailure(NodeId from, RegisterRequest request, String why) {
             LOG.warn("{} not repaired: {}", request.chunk(), why);
         }
-    }
-
-    @Override
-    public void close() {
-        sweeping.cancel(false);
     }
 }
