@@ -143,8 +143,8 @@ public final class Scrubber implements AutoCloseable {
                 }
                 found += scrub(new ChunkId(chunk));
                 progress = progress.past(chunk);
+                left = Math.max(1, left - 1);
             }
-            left = Math.max(PAGE, left - PAGE);
         }
         progress = progress.ended(System.currentTimeMillis());
         progress.save(file);
