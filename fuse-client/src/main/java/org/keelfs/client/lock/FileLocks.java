@@ -79,15 +79,21 @@ public final class FileLocks {
      */
     public boolean tryLock(LockWant want) {
         check(want.handle());
-        if (inodes.rangeCount() >= ALL_RANGES_MAX) {
+        LockedInode s = inodes.find(want.inode());
+        if (inodes.rangeCount() >= ALL_RANGES_MAX && (s == null || !holds(s, want))) {
             throw new FsException(Errno.ENOLCK);
         }
-        LockedInode s = inodes.find(want.inode());
         if (s == null || !calls.isInTime()) {
             return false;
         }
         synchronized (s) {
             return tryLockHere(s, want, want.lock(calls.sessionId(), host));
+        }
+    }
+
+    private boolean holds(LockedInode s, LockWant want) {
+        synchronized (s) {
+            return s.own.holds(want.lock(calls.sessionId(), host));
         }
     }
 

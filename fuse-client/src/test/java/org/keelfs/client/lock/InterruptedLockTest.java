@@ -187,6 +187,8 @@ class InterruptedLockTest {
             assertNoRoom(() -> locks.tryUnlock(bytes(file, 1 << 20, 1 << 20)));
         }
         assertNoRoom(() -> locks.tryLock(bytes(FILE, 0, 0)));
+        assertNoRoom(() -> locks.tryLock(bytes(new InodeId(100), 2, 2)));
+        assertTrue(locks.tryLock(bytes(new InodeId(100), 0, 0)), "a held lock needs no room");
         assertTrue(locks.tryUnlock(bytes(new InodeId(100), 0, 9)));
         assertTrue(locks.tryLock(bytes(new InodeId(100), 0, 0)));
         locks.events().onSessionLost();
