@@ -18,6 +18,7 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Place;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
@@ -91,10 +92,8 @@ public final class LayoutTable<R extends ChunkRequest> {
         WAIT
     }
 
-    private record Place(InodeId inode, long index) {
-        static Place of(ChunkWant want) {
-            return new Place(want.inode(), want.index());
-        }
+    private static Place placeOf(ChunkWant want) {
+        return new Place(want.inode(), want.index());
     }
 
     /**
@@ -124,12 +123,12 @@ public final class LayoutTable<R extends ChunkRequest> {
                 }
             }
         }
-        request.pending.keySet().forEach(i -> closed.add(Place.of(request.wants.get(i))));
+        request.pending.keySet().forEach(i -> closed.add(placeOf(request.wants.get(i))));
         return request.pending.isEmpty() ? Next.ANSWER : Next.RECORD;
     }
 
     private boolean waits(ChunkWant want, Tables tables) {
-        return closed.contains(Place.of(want))
+        return closed.contains(placeOf(want))
                 || (!changing.isEmpty()
                         && changing.contains(tables.chunkAt(want.inode(), want.index())));
     }
@@ -280,7 +279,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      * @return requests to be decided now
      */
     public List<R> onFailed(R request) {
-        request.pending.keySet().forEach(i -> closed.remove(Place.of(request.wants.get(i))));
+        request.pending.keySet().forEach(i -> closed.remove(placeOf(request.wants.get(i))));
         request.pending.clear();
         return takeBehind();
     }

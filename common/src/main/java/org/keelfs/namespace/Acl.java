@@ -29,18 +29,18 @@ final class Acl {
     private static final int MASK = 0x10;
     private static final int OTHER = 0x20;
 
-    private record Entry(int tag, int permissions, int id) {
-        Entry with(int newPermissions) {
-            return new Entry(tag, newPermissions, id);
+    private record AclEntry(int tag, int permissions, int id) {
+        AclEntry with(int newPermissions) {
+            return new AclEntry(tag, newPermissions, id);
         }
     }
 
     /** An ACL fitted to a mode, and the mode fitted to it. */
     record Fitted(Acl acl, int mode) {}
 
-    private final List<Entry> entries;
+    private final List<AclEntry> entries;
 
-    private Acl(List<Entry> entries) {
+    private Acl(List<AclEntry> entries) {
         this.entries = List.copyOf(entries);
     }
 
@@ -59,9 +59,9 @@ final class Acl {
         if (in.getInt() != XATTR_VERSION) {
             throw new FsException(Errno.EOPNOTSUPP, "an access control list of another version");
         }
-        List<Entry> entries = new ArrayList<>();
+        List<AclEntry> entries = new ArrayList<>();
         while (in.hasRemaining()) {
-            entries.add(new Entry(in.getShort() & 0xFFFF, in.getShort() & 0xFFFF, in.getInt()));
+            entries.add(new AclEntry(in.getShort() & 0xFFFF, in.getShort() & 0xFFFF, in.getInt()));
         }
         if (entries.isEmpty()) {
             return null;
@@ -74,10 +74,10 @@ final class Acl {
      * Tags ascend, each of the three base entries is there once, and entries for users or groups
      * need a mask.
      */
-    private static void requireValid(List<Entry> entries) {
+    private static void requireValid(List<AclEntry> entries) {
         int before = 0;
         int seen = 0;
-        for (Entry e : entries) {
+        for (AclEntry e : entries) {
             boolean repeatable = e.tag == USER || e.tag == GROUP;
             boolean known = Integer.bitCount(e.tag) == 1 && e.tag <= OTHER;
             boolean ordered = e.tag > before || (e.tag == before && repeatable);
@@ -97,7 +97,7 @@ final class Acl {
     byte[] encode() {
         ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + entries.size() * ENTRY_BYTES);
         out.order(ByteOrder.LITTLE_ENDIAN).putInt(XATTR_VERSION);
-        for (Entry e : entries) {
+        for (AclEntry e : entries) {
             out.putShort((short) e.tag).putShort((short) e.permissions).putInt(e.id);
         }
         return out.array();
@@ -116,7 +116,7 @@ final class Acl {
     }
 
     private int permissionsOf(int tag) {
-        for (Entry e : entries) {
+        for (AclEntry e : entries) {
             if (e.tag == tag) {
                 return e.permissions;
             }
@@ -127,8 +127,8 @@ final class Acl {
     /** The list after chmod(2). */
     Acl withMode(int mode) {
         boolean hasMask = permissionsOf(MASK) >= 0;
-        List<Entry> changed = new ArrayList<>(entries.size());
-        for (Entry e : entries) {
+        List<AclEntry> changed = new ArrayList<>(entries.size());
+        for (AclEntry e : entries) {
             changed.add(
                     switch (e.tag) {
                         case USER_OBJ -> e.with(mode >> 6 & 7);
@@ -148,8 +148,8 @@ final class Acl {
     Fitted fitTo(int mode) {
         boolean hasMask = permissionsOf(MASK) >= 0;
         int fitted = mode & ~Modes.PERMISSIONS;
-        List<Entry> changed = new ArrayList<>(entries.size());
-        for (Entry e : entries) {
+        List<AclEntry> changed = new ArrayList<>(entries.size());
+        for (AclEntry e : entries) {
             int shift =
                     switch (e.tag) {
                         case USER_OBJ -> 6;
@@ -158,7 +158,7 @@ final class Acl {
                         case OTHER -> 0;
                         default -> -1;
                     };
-            Entry kept = shift < 0 ? e : e.with(e.permissions & mode >> shift & 7);
+            AclEntry kept = shift < 0 ? e : e.with(e.permissions & mode >> shift & 7);
             if (shift >= 0) {
                 fitted |= kept.permissions << shift;
             }
@@ -170,7 +170,7 @@ final class Acl {
     /** Whether a caller who does not own the file gets all rights of the mask. */
     boolean allows(Caller caller, int owningGroup, int mask) {
         boolean inAGroup = false;
-        for (Entry e : entries) {
+        for (AclEntry e : entries) {
             boolean allowed = (e.permissions & mask) == mask;
             switch (e.tag) {
                 case USER -> {

@@ -180,7 +180,7 @@ public sealed interface RowRepair {
      * @param found the number that was checked
      * @param count the number of copies that are not OPEN
      */
-    record Copies(ChunkId chunk, int references, int found, int count) implements RowRepair {
+    record CopyCount(ChunkId chunk, int references, int found, int count) implements RowRepair {
         @Override
         public boolean apply(Tables tables) {
             ChunkRow row = tables.chunk(chunk);

@@ -38,7 +38,7 @@ public class ChunkSession {
     /** Greatest counter of the epoch's timestamps before this session. */
     private final long countersBefore;
 
-    private final List<Replica> replicas = new ArrayList<>();
+    private final List<ReplicaView> replicas = new ArrayList<>();
     private final StampMap unsettled = new StampMap();
     private boolean written;
     private long stale;
@@ -54,7 +54,7 @@ public class ChunkSession {
     /** Digest of a replica that missed nothing; null: not known. */
     private @Nullable Digest digest;
 
-    private static final class Replica {
+    private static final class ReplicaView {
         final NodeId node;
         boolean sealed;
         boolean lagging;
@@ -65,7 +65,7 @@ public class ChunkSession {
          */
         @Nullable StampMap missedByCatchUp;
 
-        Replica(NodeId node) {
+        ReplicaView(NodeId node) {
             this.node = node;
         }
 
@@ -90,7 +90,7 @@ public class ChunkSession {
         this.sectorsWritten = before == null ? 0 : before.sectors();
         this.digest = before == null ? null : before.digest();
         for (NodeId node : grant.set().nodes()) {
-            var replica = new Replica(node);
+            var replica = new ReplicaView(node);
             replica.sealed = sealed.contains(node);
             replicas.add(replica);
         }
@@ -103,7 +103,7 @@ public class ChunkSession {
 
     /** For a chunk that this session's own {@link SealRound} opened. */
     public static ChunkSession opened(
-            ChunkGrant grant, SealOutcome.Opened opened, CounterSource counters) {
+            ChunkGrant grant, SealOutcome.Sealed opened, CounterSource counters) {
         Invariant.check(opened.epoch() == grant.epoch(), "opened in the granted epoch");
         var session =
                 new ChunkSession(grant, counters, MISSED_RUNS_MAX, false, opened.sealed(), null);
@@ -149,11 +149,11 @@ public class ChunkSession {
         lastCounter = Math.max(lastCounter, timestamp.counter());
         sectorsWritten += run.count();
         // A replica that answers the write is sealed.
-        boolean alone = replicas.stream().allMatch(Replica::missedNothing);
+        boolean alone = replicas.stream().allMatch(ReplicaView::missedNothing);
         lastAlone = alone ? timestamp : null;
         digest = null;
         unsettled.put(run, timestamp, hole);
-        for (Replica replica : replicas) {
+        for (ReplicaView replica : replicas) {
             if (!replica.lagging) {
                 replica.missed.put(run, timestamp, hole);
                 boundMissed(replica);
@@ -165,7 +165,7 @@ public class ChunkSession {
     }
 
     /** Limits the missed runs. Runs in flight do not count: the writer limits those. */
-    private void boundMissed(Replica replica) {
+    private void boundMissed(ReplicaView replica) {
         if (replica.missed.size() > missedRunsMax + unsettled.size()) {
             replica.lagging = true;
             replica.missed.clear();
@@ -300,13 +300,13 @@ public class ChunkSession {
     /** Number of missed runs on record, for all replicas together. */
     public int missedCount() {
         int count = 0;
-        for (Replica replica : replicas) {
+        for (ReplicaView replica : replicas) {
             count += replica.missed.size();
         }
         return count;
     }
 
-    private static boolean clean(Replica replica) {
+    private static boolean clean(ReplicaView replica) {
         return replica.sealed && replica.missedNothing();
     }
 
@@ -330,7 +330,7 @@ public class ChunkSession {
      * flight.
      */
     public ReadPlan sourcesOf(SectorRun run) {
-        var parts = new ArrayList<ReadPlan.Part>();
+        var parts = new ArrayList<ReadPlan.RunPart>();
         int at = run.first();
         while (at < run.end()) {
             var part = partFrom(at, run.end());
@@ -344,9 +344,9 @@ public class ChunkSession {
     }
 
     /** The longest part from {@code at} that some replica has in full, and its sources. */
-    private ReadPlan.Part partFrom(int at, int end) {
+    private ReadPlan.RunPart partFrom(int at, int end) {
         int longest = at;
-        for (Replica replica : replicas) {
+        for (ReplicaView replica : replicas) {
             if (replica.sealed && !replica.lagging) {
                 var missed = replica.missed.within(SectorRun.between(at, end));
                 longest =
@@ -354,10 +354,10 @@ public class ChunkSession {
             }
         }
         if (longest == at) {
-            return new ReadPlan.Part(new SectorRun(at, 1), List.of());
+            return new ReadPlan.RunPart(new SectorRun(at, 1), List.of());
         }
         var part = SectorRun.between(at, longest);
-        return new ReadPlan.Part(
+        return new ReadPlan.RunPart(
                 part, replicas.stream().map(r -> r.node).filter(n -> readable(n, part)).toList());
     }
 
@@ -396,7 +396,7 @@ public class ChunkSession {
                 : null;
     }
 
-    private Replica replica(NodeId node) {
+    private ReplicaView replica(NodeId node) {
         int index = grant.set().nodes().indexOf(node);
         Invariant.check(index >= 0, "%s is not in %s", node, grant);
         return replicas.get(index);
@@ -405,7 +405,7 @@ public class ChunkSession {
     /** Checks that runs are disjoint, and that the lists of missed runs are within their limit. */
     public void invariants() {
         unsettled.invariants();
-        for (Replica replica : replicas) {
+        for (ReplicaView replica : replicas) {
             replica.missed.invariants();
             Invariant.check(
                     replica.missed.size() <= missedRunsMax + unsettled.size(),

@@ -12,7 +12,8 @@ import org.keelfs.model.ChunkId;
  *     then a WRITE needs no seal; 0 otherwise
  * @param origin the origin of a copy that is not known to be OPEN yet; null otherwise
  */
-public record Membership(boolean member, long since, long createdEpoch, @Nullable Origin origin) {
+public record Membership(
+        boolean member, long since, long createdEpoch, @Nullable CopySource origin) {
     /** An epoch later than any loss of data. */
     public static final long NEWEST = Long.MAX_VALUE;
 
@@ -34,5 +35,5 @@ public record Membership(boolean member, long since, long createdEpoch, @Nullabl
      * @param createdEpoch first epoch of the copy, in which nothing is written: a replica with just
      *     the frozen contents is sealed in it
      */
-    public record Origin(ChunkId chunk, long frozenEpoch, long createdEpoch) {}
+    public record CopySource(ChunkId chunk, long frozenEpoch, long createdEpoch) {}
 }

@@ -7,7 +7,7 @@ import org.keelfs.model.SectorRun;
 /** The next step to read a run of an OPEN chunk. */
 public sealed interface ReadPlan {
     /** One {@link ReadRound} for each part, usually one: together they cover the run. */
-    record Ask(List<Part> parts) implements ReadPlan {}
+    record Ask(List<RunPart> parts) implements ReadPlan {}
 
     /** The run was never written. It reads as zeros, without a request. */
     record Zeros() implements ReadPlan {}
@@ -26,5 +26,5 @@ public sealed interface ReadPlan {
      *
      * @param sources to be ordered by the caller, nearest first, for {@link ReadRound}
      */
-    record Part(SectorRun run, List<NodeId> sources) {}
+    record RunPart(SectorRun run, List<NodeId> sources) {}
 }

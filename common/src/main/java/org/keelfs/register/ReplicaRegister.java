@@ -147,7 +147,7 @@ public class ReplicaRegister<R> {
     /**
      * The digest of the frozen contents, or null if this replica missed the seal that froze them.
      */
-    public @Nullable Digest frozen(Membership.Origin origin) {
+    public @Nullable Digest frozen(Membership.CopySource origin) {
         var state = table.state(origin.chunk());
         return state != null
                         && state.status() == Status.LIVE
@@ -191,7 +191,7 @@ public class ReplicaRegister<R> {
         if (state.status() == Status.DAMAGED || state.sealed() != 0) {
             return false;
         }
-        var change = new Change(table, chunk, true);
+        var change = new FixPreview(table, chunk, true);
         values.forEach(value -> change.replace(value.run(), value.timestamp(), value.isHole()));
         var next =
                 new ReplicaState(Status.LIVE, state.promised(), 0, change.digest(state.digest()));
@@ -365,7 +365,7 @@ public class ReplicaRegister<R> {
             return;
         }
         var staged = table.staged(chunk, install.epoch());
-        var change = new Change(table, chunk, state.status() == Status.LIVE);
+        var change = new FixPreview(table, chunk, state.status() == Status.LIVE);
         staged.forEach(fix -> change.replace(fix.run(), fix.timestamp(), fix.hole()));
         install.fixes().forEach(fix -> change.replace(fix.run(), fix.timestamp(), fix.isHole()));
         if (!change.digest(state.digest()).equals(install.digest())) {
@@ -521,7 +521,7 @@ public class ReplicaRegister<R> {
     }
 
     /** Computes the digest and the allocation that some fixes would give. */
-    private static final class Change {
+    private static final class FixPreview {
         /** Stands in {@link #laid} for a fix that removes; no value has it. */
         private static final Timestamp REMOVED = new Timestamp(0, 0, 1);
 
@@ -530,7 +530,7 @@ public class ReplicaRegister<R> {
         private final boolean overPlace;
         private final StampMap laid = new StampMap();
 
-        Change(ReplicaTable table, ChunkId chunk, boolean overPlace) {
+        FixPreview(ReplicaTable table, ChunkId chunk, boolean overPlace) {
             this.table = table;
             this.chunk = chunk;
             this.overPlace = overPlace;

@@ -5,14 +5,14 @@ import org.keelfs.model.NodeId;
 
 /** How a seal ended. */
 public sealed interface SealOutcome
-        permits SealOutcome.Opened, SealOutcome.SealedByAnother, StaleEpoch, QuorumLost {
+        permits SealOutcome.Sealed, SealOutcome.SealedByAnother, StaleEpoch, QuorumLost {
     /**
      * The chunk is OPEN in the epoch: report it.
      *
      * @param sealed replicas known to be sealed in it, a majority, ascending
      * @param digest of what all of them hold, before any write of this epoch
      */
-    record Opened(long epoch, List<NodeId> sealed, Digest digest) implements SealOutcome {}
+    record Sealed(long epoch, List<NodeId> sealed, Digest digest) implements SealOutcome {}
 
     /**
      * A replica is already sealed in this epoch with other contents: an earlier sealer of this

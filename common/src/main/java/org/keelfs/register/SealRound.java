@@ -149,7 +149,7 @@ public class SealRound extends AskingRound<SealOutcome> {
                 && digest != null
                 && installed().size() >= openingQuorum()
                 && (!awaitsJoining() || installed().containsAll(joining))) {
-            finish(new SealOutcome.Opened(grant.epoch(), installed(), digest), out);
+            finish(new SealOutcome.Sealed(grant.epoch(), installed(), digest), out);
         }
     }
 

@@ -16,7 +16,7 @@
  * <ul>
  *   <li>epoch = the chunk's creation epoch, under WRITE: {@code ChunkSession.created};
  *   <li>the layout says OPEN, under READ or SHARED: {@code ChunkSession.joined};
- *   <li>else run one {@link org.keelfs.register.SealRound} with the layout's hint. {@code Opened}:
+ *   <li>else run one {@link org.keelfs.register.SealRound} with the layout's hint. {@code Sealed}:
  *       report SEALED to the metadata server, go on when it accepts, with {@code
  *       ChunkSession.opened}. {@code StaleEpoch}, {@code SealedByAnother} or a crash of the round:
  *       ask for a fresh epoch; never seal twice in one epoch. {@code QuorumLost}: EIO or a fresh

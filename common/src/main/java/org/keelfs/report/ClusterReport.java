@@ -29,7 +29,7 @@ public record ClusterReport(
         long inodes,
         long leases,
         long deletedChunksWaiting,
-        List<Mount> busiestMounts) {
+        List<MountSummary> busiestMounts) {
     private static final List<String> KINDS = List.of("read", "write", "sync", "names");
 
     /** Chunks that have only some of their replicas. */
@@ -107,7 +107,7 @@ public record ClusterReport(
      * @param clockAheadSeconds of the server's clock
      * @param operations by kind: read, write, sync, names
      */
-    public record Mount(
+    public record MountSummary(
             String mount,
             String volume,
             String version,
@@ -127,12 +127,12 @@ public record ClusterReport(
     /** A program that waits. */
     public record Waiting(String operation, double seconds, String waitsFor) {}
 
-    public static List<Mount> mounts(StatusReply status) {
+    public static List<MountSummary> mounts(StatusReply status) {
         return status.getMountsList().stream().map(ClusterReport::mount).toList();
     }
 
-    private static Mount mount(MountStatus mount) {
-        return new Mount(
+    private static MountSummary mount(MountStatus mount) {
+        return new MountSummary(
                 place(mount),
                 mount.getVolume(),
                 mount.getVersion(),

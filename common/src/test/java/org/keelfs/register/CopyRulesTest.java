@@ -25,7 +25,8 @@ class CopyRulesTest {
     private static final long EPOCH = 21;
     private static final SectorRun RUN = new SectorRun(2, 3);
     private static final Timestamp WRITTEN = new Timestamp(5, 1, 9);
-    private static final Membership.Origin FROM = new Membership.Origin(ORIGIN, FROZEN, CREATED);
+    private static final Membership.CopySource FROM =
+            new Membership.CopySource(ORIGIN, FROZEN, CREATED);
     private static final Membership MEMBER = new Membership(true, Membership.NEWEST, 0, FROM);
 
     private final TestReplicas.Replica node = new TestReplicas(3).node(1);

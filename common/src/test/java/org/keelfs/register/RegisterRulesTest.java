@@ -414,7 +414,7 @@ class RegisterRulesTest {
             three.down();
             three.node(1).damage();
             var opened = three.finish(round, outcomes, queue, effects);
-            assertInstanceOf(SealOutcome.Opened.class, opened);
+            assertInstanceOf(SealOutcome.Sealed.class, opened);
             assertEquals("a", three.read(three.open(7, Mode.READ), 0));
         }
 

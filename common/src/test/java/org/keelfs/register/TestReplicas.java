@@ -250,7 +250,7 @@ public final class TestReplicas {
     ChunkSession open(long epoch, Mode mode, Hint hint) {
         var grant = grant(epoch, mode);
         var outcome = run(sealRound(grant, hint));
-        if (outcome instanceof SealOutcome.Opened opened) {
+        if (outcome instanceof SealOutcome.Sealed opened) {
             return ChunkSession.opened(grant, opened, counters());
         }
         throw new AssertionError(outcome.toString());

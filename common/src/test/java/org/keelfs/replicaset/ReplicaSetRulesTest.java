@@ -118,7 +118,7 @@ class ReplicaSetRulesTest {
             var _ = four.write(four.open(5, Mode.WRITE), FIRST, "a");
             four.down();
             assertEquals(
-                    changed.nodes(), assertInstanceOf(SealOutcome.Opened.class, change()).sealed());
+                    changed.nodes(), assertInstanceOf(SealOutcome.Sealed.class, change()).sealed());
             assertEquals(
                     four.node(2).table.stamps(CHUNK, WHOLE),
                     four.node(4).table.stamps(CHUNK, WHOLE));
@@ -141,7 +141,7 @@ class ReplicaSetRulesTest {
             four.down();
             var promised = four.node(4).ask(new RegisterRequest.Promise(CHUNK, 5, null));
             assertEquals(0, assertInstanceOf(RegisterReply.Promised.class, promised).sealed());
-            assertInstanceOf(SealOutcome.Opened.class, change());
+            assertInstanceOf(SealOutcome.Sealed.class, change());
             assertEquals(
                     four.node(2).table.stamps(CHUNK, WHOLE),
                     four.node(4).table.stamps(CHUNK, WHOLE));

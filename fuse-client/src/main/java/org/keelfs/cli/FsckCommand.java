@@ -48,9 +48,9 @@ final class FsckCommand implements Callable<Integer> {
     /**
      * @param path empty: of no file
      */
-    private record Finding(String kind, String path, String detail, boolean repaired) {}
+    private record FindingLine(String kind, String path, String detail, boolean repaired) {}
 
-    private record Result(long left, long orphans, List<Finding> findings) {}
+    private record Result(long left, long orphans, List<FindingLine> findings) {}
 
     @Override
     public Integer call() throws Exception {
@@ -60,7 +60,7 @@ final class FsckCommand implements Callable<Integer> {
         }
         var request = FsckRequest.newBuilder().setRepair(repair).setFromOneReplica(fromOneReplica);
         int found = 0;
-        var findings = new ArrayList<Finding>();
+        var findings = new ArrayList<FindingLine>();
         var line = new TerminalLine();
         try (var server = admin.connect()) {
             FsckReply reply = server.fsck(request.build());
@@ -70,7 +70,7 @@ final class FsckCommand implements Callable<Integer> {
                 for (FsckFinding each : reply.getFindingsList()) {
                     if (json) {
                         findings.add(
-                                new Finding(
+                                new FindingLine(
                                         each.getKind(),
                                         each.getPath(),
                                         each.getDetail(),

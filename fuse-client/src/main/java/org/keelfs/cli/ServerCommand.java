@@ -20,12 +20,12 @@ abstract class ServerCommand implements Callable<Integer> {
     @Command(
             name = "storage-node",
             description = "Runs a storage node until it is stopped by a signal.")
-    static final class StorageNode extends ServerCommand {}
+    static final class RunStorageNode extends ServerCommand {}
 
     @Command(
             name = "metadata-server",
             description = "Runs a metadata server until it is stopped by a signal.")
-    static final class MetadataServer extends ServerCommand {}
+    static final class RunMetadataServer extends ServerCommand {}
 
     @Override
     public Integer call() throws Exception {

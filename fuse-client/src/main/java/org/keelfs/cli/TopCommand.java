@@ -12,7 +12,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.MountInspector;
-import org.keelfs.client.activity.MountInspector.Use;
+import org.keelfs.client.activity.MountInspector.ProcessActivity;
 import org.keelfs.client.activity.MountInspector.Wait;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
@@ -33,7 +33,7 @@ import picocli.CommandLine.Parameters;
 final class TopCommand implements Callable<Integer> {
     private static final String CLEAR_SCREEN = "\033[H\033[2J";
 
-    private static final Use NOTHING = new Use(0, "", 0, 0, 0);
+    private static final ProcessActivity NOTHING = new ProcessActivity(0, "", 0, 0, 0);
 
     @Mixin AdminOptions admin = new AdminOptions();
 
@@ -109,7 +109,7 @@ final class TopCommand implements Callable<Integer> {
                                 "WRITE",
                                 "FSYNC",
                                 "NAMES"));
-        for (ClusterReport.Mount mount : ClusterReport.mounts(status)) {
+        for (ClusterReport.MountSummary mount : ClusterReport.mounts(status)) {
             Map<String, Operations> operations = mount.operations();
             lines.add(
                     "%-32s %-10s %10s %10s %9.0f %9s %9s %9s %9s"
@@ -146,9 +146,9 @@ final class TopCommand implements Callable<Integer> {
     }
 
     private void showProcesses(Path mountPoint, boolean live) throws InterruptedException {
-        List<Use> before = uses(mountPoint);
+        List<ProcessActivity> before = uses(mountPoint);
         while (pause()) {
-            List<Use> now = uses(mountPoint);
+            List<ProcessActivity> now = uses(mountPoint);
             List<ProcessRate> rates = rates(before, now, seconds);
             if (json) {
                 JsonOutput.print(rates);
@@ -173,24 +173,26 @@ final class TopCommand implements Callable<Integer> {
         }
     }
 
-    private static List<Use> uses(Path mountPoint) {
-        return MountAnswers.ask(mountPoint, MountInspector.PROCESSES, Use[].class);
+    private static List<ProcessActivity> uses(Path mountPoint) {
+        return MountAnswers.ask(mountPoint, MountInspector.PROCESSES, ProcessActivity[].class);
     }
 
     /** The busiest first; processes that did nothing are left out. */
-    static List<ProcessRate> rates(List<Use> before, List<Use> now, int seconds) {
-        Map<Integer, Use> old =
-                before.stream().collect(Collectors.toMap(Use::pid, Function.identity()));
-        Set<Integer> living = now.stream().map(Use::pid).collect(Collectors.toSet());
+    static List<ProcessRate> rates(
+            List<ProcessActivity> before, List<ProcessActivity> now, int seconds) {
+        Map<Integer, ProcessActivity> old =
+                before.stream()
+                        .collect(Collectors.toMap(ProcessActivity::pid, Function.identity()));
+        Set<Integer> living = now.stream().map(ProcessActivity::pid).collect(Collectors.toSet());
         // The earlier counts of a process that has ended move to the line with pid 0.
-        Use endedBefore =
+        ProcessActivity endedBefore =
                 before.stream()
                         .filter(use -> use.pid() == 0 || !living.contains(use.pid()))
                         .reduce(NOTHING, TopCommand::together);
         return now.stream()
                 .map(
                         use -> {
-                            Use first =
+                            ProcessActivity first =
                                     use.pid() == 0
                                             ? endedBefore
                                             : old.getOrDefault(use.pid(), NOTHING);
@@ -206,8 +208,8 @@ final class TopCommand implements Callable<Integer> {
                 .toList();
     }
 
-    private static Use together(Use one, Use other) {
-        return new Use(
+    private static ProcessActivity together(ProcessActivity one, ProcessActivity other) {
+        return new ProcessActivity(
                 0,
                 "",
                 one.operations() + other.operations(),

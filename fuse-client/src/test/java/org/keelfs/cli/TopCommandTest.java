@@ -5,11 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.cli.TopCommand.ProcessRate;
-import org.keelfs.client.activity.MountInspector.Use;
+import org.keelfs.client.activity.MountInspector.ProcessActivity;
 
 final class TopCommandTest {
-    private static Use use(int pid, long operations) {
-        return new Use(pid, pid == 0 ? "(ended)" : "p" + pid, operations, 0, 10 * operations);
+    private static ProcessActivity use(int pid, long operations) {
+        return new ProcessActivity(
+                pid, pid == 0 ? "(ended)" : "p" + pid, operations, 0, 10 * operations);
     }
 
     @Test

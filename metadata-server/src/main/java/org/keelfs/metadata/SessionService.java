@@ -191,7 +191,7 @@ final class SessionService {
                                 executor);
     }
 
-    private CompletableFuture<OpenSessionCommand.Opened> record(
+    private CompletableFuture<OpenSessionCommand.NewSession> record(
             RpcRequest rpc, OpenSessionRequest request) {
         var command =
                 new OpenSessionCommand(
@@ -201,7 +201,7 @@ final class SessionService {
         return log.submitForced(command);
     }
 
-    private void onOpened(RpcRequest rpc, OpenSessionCommand.Opened opened) {
+    private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         Session session = sessions.add(opened.session());

@@ -32,7 +32,7 @@ public final class Activity {
     private static final long IDLE_NS = TimeUnit.SECONDS.toNanos(30);
 
     /** Counters of one thread of a program. */
-    private static final class Use {
+    private static final class ThreadCounters {
         final LongAdder operations = new LongAdder();
         final LongAdder readBytes = new LongAdder();
         final LongAdder writtenBytes = new LongAdder();
@@ -46,7 +46,7 @@ public final class Activity {
     private final Map<Kind, LatencyHistogram> latencies;
     private final LongAdder readBytes = new LongAdder();
     private final LongAdder writtenBytes = new LongAdder();
-    private final ConcurrentHashMap<Integer, Use> threads = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Integer, ThreadCounters> threads = new ConcurrentHashMap<>();
 
     /**
      * @param underWay the operations that wait now
@@ -70,7 +70,7 @@ public final class Activity {
     public void done(Kind kind, int thread, long bytes, long sinceNs) {
         long nowNs = System.nanoTime();
         histogram(kind).add(nowNs - sinceNs);
-        Use use = threads.get(thread);
+        ThreadCounters use = threads.get(thread);
         if (use == null) {
             use = newThread(thread, nowNs);
         }
@@ -85,11 +85,11 @@ public final class Activity {
         }
     }
 
-    private Use newThread(int thread, long nowNs) {
+    private ThreadCounters newThread(int thread, long nowNs) {
         if (threads.size() >= THREADS_MAX) {
             threads.values().removeIf(use -> nowNs - use.lastNs > IDLE_NS);
         }
-        var use = new Use();
+        var use = new ThreadCounters();
         // With too many busy threads the new ones are not shown.
         return threads.size() >= THREADS_MAX ? use : threads.computeIfAbsent(thread, _ -> use);
     }
@@ -117,7 +117,7 @@ public final class Activity {
         return threads.entrySet().stream()
                 .map(
                         entry -> {
-                            Use use = entry.getValue();
+                            ThreadCounters use = entry.getValue();
                             return new Done(
                                     entry.getKey(),
                                     use.operations.sum(),

@@ -35,7 +35,10 @@ public final class MountInspector implements Inspector {
      */
     public static final String WAITS = "system.keelfs.waits";
 
-    /** Extended attribute with the processes that used the mount, a JSON list of {@link Use}. */
+    /**
+     * Extended attribute with the processes that used the mount, a JSON list of {@link
+     * ProcessActivity}.
+     */
     public static final String PROCESSES = "system.keelfs.processes";
 
     private static final Logger LOG = LoggerFactory.getLogger(MountInspector.class);
@@ -77,7 +80,7 @@ public final class MountInspector implements Inspector {
      *
      * @param pid 0: all that have ended
      */
-    public record Use(
+    public record ProcessActivity(
             int pid, String program, long operations, long readBytes, long writtenBytes) {}
 
     private final String host;
@@ -166,8 +169,8 @@ public final class MountInspector implements Inspector {
         return text.length() <= TEXT_MAX ? text : "..." + text.substring(text.length() - TEXT_MAX);
     }
 
-    private List<Use> processes() {
-        var byProcess = new TreeMap<Integer, Use>();
+    private List<ProcessActivity> processes() {
+        var byProcess = new TreeMap<Integer, ProcessActivity>();
         activity.threads()
                 .sorted(Comparator.comparingLong(Done::operations).reversed())
                 .limit(10L * ANSWERS_MAX)
@@ -177,7 +180,7 @@ public final class MountInspector implements Inspector {
                             String program = Processes.program(process);
                             boolean ended = program.isEmpty();
                             var use =
-                                    new Use(
+                                    new ProcessActivity(
                                             ended ? 0 : process,
                                             ended ? "(ended)" : program,
                                             thread.operations(),
@@ -186,13 +189,13 @@ public final class MountInspector implements Inspector {
                             byProcess.merge(use.pid, use, MountInspector::together);
                         });
         return byProcess.values().stream()
-                .sorted(Comparator.comparingLong(Use::operations).reversed())
+                .sorted(Comparator.comparingLong(ProcessActivity::operations).reversed())
                 .limit(ANSWERS_MAX)
                 .toList();
     }
 
-    private static Use together(Use one, Use other) {
-        return new Use(
+    private static ProcessActivity together(ProcessActivity one, ProcessActivity other) {
+        return new ProcessActivity(
                 one.pid,
                 one.program,
                 one.operations + other.operations,

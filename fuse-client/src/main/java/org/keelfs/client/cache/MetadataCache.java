@@ -17,7 +17,7 @@ import org.keelfs.model.Name;
  */
 public final class MetadataCache {
     /** Names to remember, about 150 bytes each. */
-    private static final int PLACES_MAX = 50_000;
+    private static final int LAST_SEEN_MAX = 50_000;
 
     /** Removed inodes that a program may still have open, about 150 bytes each. */
     private static final int REMOVED_MAX = 1_000;
@@ -52,12 +52,12 @@ public final class MetadataCache {
     private final Cache<InodeId, Integer> extras;
 
     /** Where an inode was last seen. */
-    private final Cache<InodeId, Place> places;
+    private final Cache<InodeId, LastSeen> lastSeen;
 
     private final Cache<InodeId, Attributes> removed;
 
-    /** Where an inode was last seen. For messages and guesses: the place may be wrong. */
-    public record Place(InodeId parent, Name name) {}
+    /** Where an inode was last seen. For messages and guesses: the name may be out of date. */
+    public record LastSeen(InodeId parent, Name name) {}
 
     /**
      * @param inodesMax inodes to cache: about 400 bytes each here, and 600 more with entry, lease
@@ -73,7 +73,7 @@ public final class MetadataCache {
                         .evictionListener((inode, _, _) -> dropExtras(inode))
                         .executor(Runnable::run)
                         .build();
-        this.places = bounded(PLACES_MAX).build();
+        this.lastSeen = bounded(LAST_SEEN_MAX).build();
         this.removed = bounded(REMOVED_MAX).build();
         this.directories =
                 bounded(directoriesMax)
@@ -152,11 +152,11 @@ public final class MetadataCache {
     }
 
     public void sawAt(InodeId inode, InodeId parent, Name name) {
-        places.put(inode, new Place(parent, name));
+        lastSeen.put(inode, new LastSeen(parent, name));
     }
 
-    public @Nullable Place placeOf(InodeId inode) {
-        return places.getIfPresent(inode);
+    public @Nullable LastSeen lastSeen(InodeId inode) {
+        return lastSeen.getIfPresent(inode);
     }
 
     /**
@@ -170,10 +170,10 @@ public final class MetadataCache {
     /** Path of an inode within the volume, or its number when no name is remembered. */
     public String path(InodeId inode) {
         String path = "";
-        Place place = places.getIfPresent(inode);
-        for (int depth = 0; place != null && depth < DEPTH_MAX; depth++) {
-            path = "/" + place.name + path;
-            place = places.getIfPresent(place.parent);
+        LastSeen seen = lastSeen.getIfPresent(inode);
+        for (int depth = 0; seen != null && depth < DEPTH_MAX; depth++) {
+            path = "/" + seen.name + path;
+            seen = lastSeen.getIfPresent(seen.parent);
         }
         return path.isEmpty() ? inode.toString() : path;
     }

@@ -6,8 +6,8 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.NavigableMap;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Opened;
 import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.StampRun;
@@ -86,7 +86,7 @@ final class DataSeeker {
 
         /** The first place with data, or without, in a chunk, or -1. */
         private long placeIn(long index, boolean data) {
-            Opened opened = open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
+            WantAnswer opened = open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
             BitSet map = map(index, opened, dirty, deadlineNs);
             long base = splitter.placeIn(index, 0);
             int from = (int) Math.max(0, firstPlace - base);
@@ -109,7 +109,7 @@ final class DataSeeker {
         }
 
         private boolean isKnown(long index) {
-            Opened known = io.known(file.inode, index, ChunkIo.Use.READ);
+            WantAnswer known = io.known(file.inode, index, ChunkIo.Use.READ);
             return known != null && known.chunk() != null;
         }
 
@@ -125,7 +125,7 @@ final class DataSeeker {
         }
     }
 
-    private List<Opened> open(
+    private List<WantAnswer> open(
             FilePages file, List<Long> indexes, ChunkIo.Use use, long deadlineNs) {
         List<Want> wants = indexes.stream().map(i -> Want.of(file.inode, i, use)).toList();
         return Waits.await(io.open(wants), deadlineNs, "layouts");
@@ -140,7 +140,7 @@ final class DataSeeker {
             for (long i = from; i < Math.min(end, from + ChunkMap.CHUNKS_MAX); i++) {
                 indexes.add(i);
             }
-            List<Opened> opened = open(file, indexes, use, deadlineNs);
+            List<WantAnswer> opened = open(file, indexes, use, deadlineNs);
             for (int i = 0; i < opened.size(); i++) {
                 count += map(from + i, opened.get(i), dirty, deadlineNs).cardinality();
             }
@@ -149,7 +149,8 @@ final class DataSeeker {
     }
 
     /** One bit for each sector of the chunk, set when the sector has data. */
-    private BitSet map(long index, Opened opened, NavigableMap<Long, Long> dirty, long deadlineNs) {
+    private BitSet map(
+            long index, WantAnswer opened, NavigableMap<Long, Long> dirty, long deadlineNs) {
         var map = new BitSet(splitter.chunkSectors());
         OpenChunk chunk = opened.chunk();
         if (chunk != null) {

@@ -185,7 +185,7 @@ final class Fetcher {
 
     private CompletableFuture<Arrived> ask(FetchOp op) {
         long index = op.where.chunkIndex();
-        ChunkIo.Opened known = io.known(op.file.inode, index, ChunkIo.Use.READ);
+        ChunkIo.WantAnswer known = io.known(op.file.inode, index, ChunkIo.Use.READ);
         if (known != null) {
             return read(op, known);
         }
@@ -194,7 +194,7 @@ final class Fetcher {
                 .thenCompose(opened -> read(op, opened));
     }
 
-    private CompletableFuture<Arrived> read(FetchOp op, ChunkIo.Opened opened) {
+    private CompletableFuture<Arrived> read(FetchOp op, ChunkIo.WantAnswer opened) {
         OpenChunk chunk = opened.chunk();
         if (chunk == null) {
             return CompletableFuture.completedFuture(new Arrived(null, null));

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.data.RunSender.ChunkOf;
-import org.keelfs.client.quorum.ChunkIo.Opened;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -194,7 +194,8 @@ final class Flusher {
     }
 
     /** The part of a background flush that belongs to one file. */
-    private record Part(FilePages file, List<FlushOp> ops, Set<FlushOp> waits, boolean again) {}
+    private record FileFlush(
+            FilePages file, List<FlushOp> ops, Set<FlushOp> waits, boolean again) {}
 
     /**
      * One call gets the layouts of all files. Then each file is on its own: the nodes of another
@@ -202,23 +203,23 @@ final class Flusher {
      */
     private CompletableFuture<?> flushInBackground(List<FilePages> due) {
         var ops = new ArrayList<FlushOp>();
-        var collected = new ArrayList<Part>(due.size());
+        var collected = new ArrayList<FileFlush>(due.size());
         for (FilePages file : due) {
             var own = new ArrayList<FlushOp>();
             var waits = new LinkedHashSet<FlushOp>();
             boolean again = collect(file, own, waits);
             ops.addAll(own);
-            collected.add(new Part(file, own, waits, again));
+            collected.add(new FileFlush(file, own, waits, again));
         }
         var chunks = sender.open(ops);
         var flushes = new ArrayList<CompletableFuture<?>>(due.size());
-        for (Part part : collected) {
+        for (FileFlush part : collected) {
             flushes.add(CompletableFuture.runAsync(() -> flush(part, chunks), parts.workers()));
         }
         return CompletableFuture.allOf(flushes.toArray(CompletableFuture[]::new));
     }
 
-    private void flush(Part part, Map<ChunkOf, CompletableFuture<Opened>> chunks) {
+    private void flush(FileFlush part, Map<ChunkOf, CompletableFuture<WantAnswer>> chunks) {
         sender.send(part.ops, chunks, deadline());
         FsException failure = sender.await(part.waits, deadline());
         settled(part.file, part.again ? flushAll(part.file, deadline()) : failure);

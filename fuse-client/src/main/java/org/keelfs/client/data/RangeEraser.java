@@ -9,8 +9,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Opened;
 import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.StaleChunkException;
 import org.keelfs.model.Timestamp;
@@ -180,7 +180,7 @@ final class RangeEraser {
                     left.stream()
                             .map(r -> Want.of(file.inode, r.chunkIndex(), ChunkIo.Use.CHANGE))
                             .toList();
-            List<Opened> opened = Waits.await(io.open(wants), deadlineNs, "layouts");
+            List<WantAnswer> opened = Waits.await(io.open(wants), deadlineNs, "layouts");
             if (file.gone) {
                 throw new FsException(Errno.EIO, "lease of " + file.inode + " went away");
             }

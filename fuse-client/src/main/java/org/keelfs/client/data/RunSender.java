@@ -16,8 +16,8 @@ import org.keelfs.base.Futures;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.quorum.ChunkIo.Opened;
 import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.StaleChunkException;
 import org.keelfs.crypto.ChunkKey;
@@ -71,10 +71,13 @@ final class RunSender {
     }
 
     /** The same with the chunks that {@link #open} gave. */
-    void send(List<FlushOp> ops, Map<ChunkOf, CompletableFuture<Opened>> chunks, long deadlineNs) {
+    void send(
+            List<FlushOp> ops,
+            Map<ChunkOf, CompletableFuture<WantAnswer>> chunks,
+            long deadlineNs) {
         for (FlushOp op : ops) {
             op.deadlineNs = deadlineNs;
-            Opened opened;
+            WantAnswer opened;
             try {
                 var chunk = chunks.get(new ChunkOf(op.file.inode, op.where.chunkIndex()));
                 opened = Waits.await(Objects.requireNonNull(chunk), deadlineNs, "layout");
@@ -101,15 +104,15 @@ final class RunSender {
     }
 
     /** Opens the chunks of all runs. One call gets the layouts. Does not wait. */
-    Map<ChunkOf, CompletableFuture<Opened>> open(List<FlushOp> ops) {
-        var chunks = new HashMap<ChunkOf, CompletableFuture<Opened>>();
+    Map<ChunkOf, CompletableFuture<WantAnswer>> open(List<FlushOp> ops) {
+        var chunks = new HashMap<ChunkOf, CompletableFuture<WantAnswer>>();
         var wants = new LinkedHashMap<ChunkOf, Want>();
         for (FlushOp op : ops) {
             var chunk = new ChunkOf(op.file.inode, op.where.chunkIndex());
             if (chunks.containsKey(chunk) || wants.containsKey(chunk)) {
                 continue;
             }
-            Opened known = io.known(chunk.inode, chunk.index, ChunkIo.Use.CHANGE);
+            WantAnswer known = io.known(chunk.inode, chunk.index, ChunkIo.Use.CHANGE);
             if (known == null || known.chunk() == null) {
                 wants.put(chunk, want(chunk));
             } else {
@@ -140,7 +143,7 @@ final class RunSender {
     }
 
     /** Encrypts and sends. Holds its part of the window to the end. */
-    private void write(FlushOp op, Opened opened) {
+    private void write(FlushOp op, WantAnswer opened) {
         try {
             if (op.file.gone) {
                 // The lease of these bytes is lost. The layout may already belong to the next lease

@@ -14,7 +14,7 @@ final class ChangingInodes {
     private final Map<InodeId, Integer> commands = new ConcurrentHashMap<>();
 
     /** The server is about to change these inodes. Closed when the caches have the answer. */
-    NamespaceWriter.Change begin(Collection<InodeId> inodes) {
+    NamespaceWriter.PendingChange begin(Collection<InodeId> inodes) {
         List<InodeId> marked = List.copyOf(inodes);
         marked.forEach(inode -> commands.merge(inode, 1, Integer::sum));
         return () -> marked.forEach(this::end);

@@ -205,13 +205,13 @@ public final class NamespaceWriter {
     // ---- answered by the server ----
 
     /** A command that the server is deciding. Closed when the caches have its answer. */
-    public interface Change extends AutoCloseable {
+    public interface PendingChange extends AutoCloseable {
         @Override
         void close();
     }
 
     /** The server is about to change these inodes. */
-    public Change change(Collection<InodeId> inodes) {
+    public PendingChange change(Collection<InodeId> inodes) {
         return changing.begin(inodes);
     }
 

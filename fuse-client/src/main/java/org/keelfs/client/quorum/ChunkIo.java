@@ -20,9 +20,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.client.quorum.ChunkState.Place;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.Place;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
@@ -76,9 +76,9 @@ public final class ChunkIo implements AutoCloseable {
      *
      * @param chunk null when there is no such chunk, and it reads as zeros
      */
-    public record Opened(@Nullable OpenChunk chunk) {
+    public record WantAnswer(@Nullable OpenChunk chunk) {
         /** No such chunk. */
-        public static final Opened ABSENT = new Opened(null);
+        public static final WantAnswer ABSENT = new WantAnswer(null);
     }
 
     private final LayoutSource layouts;
@@ -231,9 +231,10 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** The answer to a want if it is known here, otherwise null. */
-    public @Nullable Opened known(InodeId inode, long chunkIndex, Use use) {
+    public @Nullable WantAnswer known(InodeId inode, long chunkIndex, Use use) {
         ChunkState state = chunks.get(new Place(inode, chunkIndex));
-        Opened known = state == null ? null : state.usable(false, use, layouts.mayRewrite(inode));
+        WantAnswer known =
+                state == null ? null : state.usable(false, use, layouts.mayRewrite(inode));
         return OpenChunk.ifExpired(known) == null ? known : null;
     }
 
@@ -241,12 +242,12 @@ public final class ChunkIo implements AutoCloseable {
      * Answers each want by itself, so that none waits for the nodes of another. Unknown chunks cost
      * one call to the metadata server.
      */
-    public List<CompletableFuture<Opened>> openEach(List<Want> wants) {
+    public List<CompletableFuture<WantAnswer>> openEach(List<Want> wants) {
         return opener.open(wants.stream().map(this::state).toList(), wants);
     }
 
     /** All answers of {@link #openEach} together, in the order of the wants. */
-    public CompletableFuture<List<Opened>> open(List<Want> wants) {
+    public CompletableFuture<List<WantAnswer>> open(List<Want> wants) {
         return all(openEach(wants));
     }
 
@@ -265,7 +266,7 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** Opens a chunk again because its epoch has ended. */
-    private CompletableFuture<Opened> reopen(OpenChunk chunk) {
+    private CompletableFuture<WantAnswer> reopen(OpenChunk chunk) {
         return openEach(List.of(Want.of(chunk.inode(), chunk.index(), Use.READ))).getFirst();
     }
 
@@ -385,7 +386,7 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     private CompletableFuture<List<StampRun>> stamps(
-            OpenChunk chunk, ReadPlan.Part part, long deadlineNs) {
+            OpenChunk chunk, ReadPlan.RunPart part, long deadlineNs) {
         var round =
                 ReadRound.ofStamps(
                         chunk.session(),

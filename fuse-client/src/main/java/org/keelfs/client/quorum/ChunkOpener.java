@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
-import org.keelfs.client.quorum.ChunkIo.Opened;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -80,7 +80,7 @@ final class ChunkOpener {
             ChunkState state,
             ChunkIo.Use use,
             byte @Nullable [] offeredKey,
-            CompletableFuture<Opened> result,
+            CompletableFuture<WantAnswer> result,
             long deadlineNs) {
         boolean isOver() {
             return System.nanoTime() - deadlineNs >= 0;
@@ -116,8 +116,8 @@ final class ChunkOpener {
      * Opens all chunks that are not open. One call gets the layouts of those that no other caller
      * is opening.
      */
-    List<CompletableFuture<Opened>> open(List<ChunkState> states, List<ChunkIo.Want> wants) {
-        var results = new ArrayList<CompletableFuture<Opened>>();
+    List<CompletableFuture<WantAnswer>> open(List<ChunkState> states, List<ChunkIo.Want> wants) {
+        var results = new ArrayList<CompletableFuture<WantAnswer>>();
         var asked = new ArrayList<Opening>();
         for (int i = 0; i < states.size(); i++) {
             results.add(join(states.get(i), wants.get(i), asked));
@@ -128,18 +128,19 @@ final class ChunkOpener {
         return results;
     }
 
-    private CompletableFuture<Opened> join(
+    private CompletableFuture<WantAnswer> join(
             ChunkState state, ChunkIo.Want want, List<Opening> asked) {
         byte[] key = want.wrappedKey();
         boolean create = key != null;
-        Opened known = state.usable(create, want.use(), layouts.mayRewrite(state.place.inode()));
+        WantAnswer known =
+                state.usable(create, want.use(), layouts.mayRewrite(state.place.inode()));
         if (known != null) {
             OpenChunk expired = OpenChunk.ifExpired(known);
             return expired == null
                     ? CompletableFuture.completedFuture(known)
                     : renew(expired).handle((_, _) -> known);
         }
-        var mine = new CompletableFuture<Opened>();
+        var mine = new CompletableFuture<WantAnswer>();
         var others = state.join(create, want.use(), mine);
         if (others != null) {
             return others;
@@ -319,7 +320,7 @@ final class ChunkOpener {
 
     private void onSeal(Opening opening, OpenChunk chunk, SealOutcome outcome) {
         switch (outcome) {
-            case SealOutcome.Opened opened -> {
+            case SealOutcome.Sealed opened -> {
                 // A majority is sealed, so the chunk is OPEN (R1). Only this session knows it:
                 // other mounts wait for the report. Without a report the server draws another
                 // epoch (R3).

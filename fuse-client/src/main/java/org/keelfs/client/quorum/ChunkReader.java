@@ -44,7 +44,7 @@ final class ChunkReader {
 
     /** Opens a chunk again because its epoch has ended. */
     interface Reopener {
-        CompletableFuture<ChunkIo.Opened> reopen(OpenChunk chunk);
+        CompletableFuture<ChunkIo.WantAnswer> reopen(OpenChunk chunk);
     }
 
     ChunkReader(
@@ -130,7 +130,7 @@ final class ChunkReader {
          * Whether a part can only come from a replica to avoid, while another replica can still
          * catch up.
          */
-        private boolean onlyAvoided(List<ReadPlan.Part> parts) {
+        private boolean onlyAvoided(List<ReadPlan.RunPart> parts) {
             if (avoid.isEmpty() || againMs >= AGAIN_MAX_MS) {
                 return false;
             }
@@ -152,10 +152,10 @@ final class ChunkReader {
             }
         }
 
-        private void ask(List<ReadPlan.Part> parts) {
+        private void ask(List<ReadPlan.RunPart> parts) {
             var drivers = new ArrayList<RoundDriver<?>>();
             var outcomes = new ArrayList<CompletableFuture<ReadOutcome>>();
-            for (ReadPlan.Part part : parts) {
+            for (ReadPlan.RunPart part : parts) {
                 var round = new ReadRound(chunk.session(), part.run(), sources(part), times());
                 var driver = new RoundDriver<>(chunk, round);
                 drivers.add(driver);
@@ -176,7 +176,7 @@ final class ChunkReader {
          * Replicas for this part. One with a known bad sector is used only if no other replica has
          * the data: otherwise its bad bytes could arrive before the good ones of a slower replica.
          */
-        private List<NodeId> sources(ReadPlan.Part part) {
+        private List<NodeId> sources(ReadPlan.RunPart part) {
             var good = new ArrayList<>(part.sources());
             good.removeAll(avoid);
             int turn = (int) (chunk.id().value() + part.run().first() / TURN_SECTORS);
@@ -271,7 +271,7 @@ final class ChunkReader {
                                     });
         }
 
-        private void onReopened(ChunkIo.Opened opened) {
+        private void onReopened(ChunkIo.WantAnswer opened) {
             OpenChunk next = opened.chunk();
             if (next != null && next.id().equals(chunk.id())) {
                 chunk = next;

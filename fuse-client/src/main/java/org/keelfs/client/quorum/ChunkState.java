@@ -4,21 +4,12 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
-import org.keelfs.client.quorum.ChunkIo.Opened;
-import org.keelfs.model.InodeId;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.model.Place;
 import org.keelfs.register.ChunkGrant;
 
 /** One chunk of a file: open, absent, or being opened. Guarded by itself. */
 final class ChunkState {
-    /** The chunk's file and index. */
-    record Place(InodeId inode, long index) implements Comparable<Place> {
-        @Override
-        public int compareTo(Place other) {
-            int files = Long.compare(inode.value(), other.inode.value());
-            return files != 0 ? files : Long.compare(index, other.index);
-        }
-    }
-
     final Place place;
 
     @GuardedBy("this")
@@ -28,7 +19,7 @@ final class ChunkState {
     private boolean absent;
 
     @GuardedBy("this")
-    private @Nullable CompletableFuture<Opened> opening;
+    private @Nullable CompletableFuture<WantAnswer> opening;
 
     @GuardedBy("this")
     private boolean openingCreates;
@@ -56,13 +47,15 @@ final class ChunkState {
     }
 
     /** The known answer if it is good for this use, otherwise null. */
-    synchronized @Nullable Opened usable(boolean create, ChunkIo.Use use, boolean writeHeld) {
+    synchronized @Nullable WantAnswer usable(boolean create, ChunkIo.Use use, boolean writeHeld) {
         OpenChunk chunk = open;
         if (chunk != null) {
             chunk.touch();
-            return isGood(chunk, use, writeHeld) && chunk.stale() == 0 ? new Opened(chunk) : null;
+            return isGood(chunk, use, writeHeld) && chunk.stale() == 0
+                    ? new WantAnswer(chunk)
+                    : null;
         }
-        return absent && !create ? Opened.ABSENT : null;
+        return absent && !create ? WantAnswer.ABSENT : null;
     }
 
     private static boolean isGood(OpenChunk chunk, ChunkIo.Use use, boolean writeHeld) {
@@ -78,8 +71,8 @@ final class ChunkState {
      * Joins an opening in progress. Returns null when there is none, and the caller has to begin
      * one.
      */
-    synchronized @Nullable CompletableFuture<Opened> join(
-            boolean create, ChunkIo.Use use, CompletableFuture<Opened> mine) {
+    synchronized @Nullable CompletableFuture<WantAnswer> join(
+            boolean create, ChunkIo.Use use, CompletableFuture<WantAnswer> mine) {
         boolean does = use == ChunkIo.Use.READ || use == openingFor;
         if (opening != null && does && (openingCreates || !create)) {
             return opening;
@@ -91,7 +84,7 @@ final class ChunkState {
     }
 
     /** The opening has ended. Null: there is no such chunk. */
-    void opened(CompletableFuture<Opened> mine, @Nullable OpenChunk chunk) {
+    void opened(CompletableFuture<WantAnswer> mine, @Nullable OpenChunk chunk) {
         synchronized (this) {
             ended(mine);
             open = chunk;
@@ -100,15 +93,15 @@ final class ChunkState {
                 chunk.forget();
             }
         }
-        mine.complete(new Opened(chunk));
+        mine.complete(new WantAnswer(chunk));
     }
 
-    void failed(CompletableFuture<Opened> mine, FsException failure) {
+    void failed(CompletableFuture<WantAnswer> mine, FsException failure) {
         ended(mine);
         mine.completeExceptionally(failure);
     }
 
-    private synchronized void ended(CompletableFuture<Opened> mine) {
+    private synchronized void ended(CompletableFuture<WantAnswer> mine) {
         if (mine.equals(opening)) {
             opening = null;
         }

@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.quorum.ChunkIo.Opened;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -154,7 +154,7 @@ public class OpenChunk {
     }
 
     /** The chunk if the nodes would refuse a request, or null. */
-    static @Nullable OpenChunk ifExpired(@Nullable Opened opened) {
+    static @Nullable OpenChunk ifExpired(@Nullable WantAnswer opened) {
         return opened != null
                         && opened.chunk() instanceof OpenChunk chunk
                         && chunk.shared.layouts().serverTimeMs() >= chunk.layout.getExpiresMs()

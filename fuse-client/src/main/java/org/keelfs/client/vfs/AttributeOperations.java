@@ -200,7 +200,7 @@ final class AttributeOperations {
         }
         call.beforeWait();
         state.awaitSent();
-        try (NamespaceWriter.Change _ = writer.change(List.of(state.inode))) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             return submit(call, state, change);
         }
     }
@@ -270,7 +270,7 @@ final class AttributeOperations {
                 new SetAttributesCommand(
                         inode, null, null, null, null, null, null, flags, false, false, false,
                         false, 0);
-        try (NamespaceWriter.Change _ = writer.change(List.of(inode))) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
             var _ = writer.submitOne(writer.issue(call.caller(), set));
         }
     }

@@ -47,7 +47,7 @@ final class CopyOperations {
         }
     }
 
-    private record Chunks(Range range, long source, long target, int count) {}
+    private record WholeChunks(Range range, long source, long target, int count) {}
 
     CopyOperations(
             NamespaceWriter writer,
@@ -126,7 +126,7 @@ final class CopyOperations {
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
                 data.flush(range.source);
                 data.flush(range.target);
-                Chunks chunks = plan(range);
+                WholeChunks chunks = plan(range);
                 if (chunks == null
                         || data.isInDoubt(range.source)
                         || data.isInDoubt(range.target)) {
@@ -150,7 +150,7 @@ final class CopyOperations {
     }
 
     /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */
-    private @org.jspecify.annotations.Nullable Chunks plan(Range range) {
+    private @org.jspecify.annotations.Nullable WholeChunks plan(Range range) {
         long size = sizeOf(range.source);
         long bytes = Math.min(range.length, size - range.from);
         bytes = Math.min(bytes, (long) CloneCommand.COUNT_MAX * chunkBytes);
@@ -164,7 +164,7 @@ final class CopyOperations {
         if (cloned == 0) {
             return null;
         }
-        return new Chunks(
+        return new WholeChunks(
                 range.first(cloned),
                 range.from / chunkBytes,
                 range.to / chunkBytes,
@@ -182,7 +182,7 @@ final class CopyOperations {
     }
 
     /** Returns 0 when a program wrote meanwhile. */
-    private long clone(Call call, Chunks chunks, boolean sourceFirst) {
+    private long clone(Call call, WholeChunks chunks, boolean sourceFirst) {
         InodeId source = chunks.range.source;
         InodeId target = chunks.range.target;
         long sectors = data.freeze(source, chunks.source, chunks.source + chunks.count);
@@ -199,7 +199,8 @@ final class CopyOperations {
         }
     }
 
-    private long cloneLocked(Call call, Chunks chunks, long sectors, FileState from, FileState to) {
+    private long cloneLocked(
+            Call call, WholeChunks chunks, long sectors, FileState from, FileState to) {
         OwnedFile target = to.owned();
         long end = chunks.range.to + chunks.range.length;
         if (target.size() < chunks.range.to && target.trimBound() > target.size()) {
@@ -223,7 +224,7 @@ final class CopyOperations {
                         end,
                         sectors - before,
                         call.mustKillSuidGid());
-        try (NamespaceWriter.Change _ = writer.change(List.of(from.inode, to.inode))) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(from.inode, to.inode))) {
             Attributes attributes;
             try {
                 attributes =

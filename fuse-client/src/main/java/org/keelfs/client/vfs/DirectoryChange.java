@@ -27,7 +27,7 @@ final class DirectoryChange implements AutoCloseable {
     private final MetadataCache cache;
     private final InodeId inode;
     private final CachedDirectory directory;
-    private final NamespaceWriter.Change change;
+    private final NamespaceWriter.PendingChange change;
     private boolean settled;
 
     /** Begins a change of a directory and of other inodes. */

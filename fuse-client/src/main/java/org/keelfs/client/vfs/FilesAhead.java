@@ -13,7 +13,7 @@ import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.LookWalk;
 import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.cache.MetadataCache.Place;
+import org.keelfs.client.cache.MetadataCache.LastSeen;
 import org.keelfs.client.cache.Walk;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
@@ -82,15 +82,15 @@ final class FilesAhead {
     private record Located(InodeId parent, CachedDirectory directory, long position) {}
 
     private @Nullable Located located(InodeId inode) {
-        Place place = cache.placeOf(inode);
-        CachedDirectory directory = place == null ? null : cache.directoryIfPresent(place.parent());
-        if (place == null || directory == null) {
+        LastSeen seen = cache.lastSeen(inode);
+        CachedDirectory directory = seen == null ? null : cache.directoryIfPresent(seen.parent());
+        if (seen == null || directory == null) {
             return null;
         }
-        Child child = directory.find(place.name());
+        Child child = directory.find(seen.name());
         return child == null || child.position() == 0
                 ? null
-                : new Located(place.parent(), directory, child.position());
+                : new Located(seen.parent(), directory, child.position());
     }
 
     /** A program has opened a file to read it. Never waits. */

@@ -258,7 +258,7 @@ final class NameRemovals {
         commands.add(rename);
         List<InodeId> moved =
                 victim == null ? List.of(source.inode()) : List.of(source.inode(), victim.inode());
-        try (NamespaceWriter.Change _ = writer.change(moved);
+        try (NamespaceWriter.PendingChange _ = writer.change(moved);
                 DirectoryChange from = names.beginChange(oldParent);
                 DirectoryChange to = names.beginChange(newParent)) {
             CommandOutcome done = to.submit(commands);

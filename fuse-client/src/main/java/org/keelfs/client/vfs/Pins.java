@@ -24,7 +24,7 @@ record Pins(
     /** The last handles of these files are closed. A file without a name ends now. */
     void unpin(List<InodeId> inodes) {
         var commands = inodes.stream().map(inode -> writer.issuePin(inode, false)).toList();
-        try (NamespaceWriter.Change _ = writer.change(inodes)) {
+        try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
             var outcomes = writer.submit(commands);
             for (int i = 0; i < inodes.size(); i++) {
                 if (outcomes.get(i).orThrow().inode() == null) {

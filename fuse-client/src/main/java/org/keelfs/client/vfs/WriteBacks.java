@@ -163,7 +163,7 @@ final class WriteBacks {
     }
 
     private void submit(List<InodeId> sent, List<Unsent> values, List<IssuedCommand> commands) {
-        try (NamespaceWriter.Change _ = writer.change(sent)) {
+        try (NamespaceWriter.PendingChange _ = writer.change(sent)) {
             List<CommandOutcome> outcomes = writer.submit(commands);
             for (int i = 0; i < sent.size(); i++) {
                 finish(sent.get(i), values.get(i), outcomes.get(i).errno());
@@ -234,7 +234,7 @@ final class WriteBacks {
         if (tryQueue(state, null)) {
             return;
         }
-        try (NamespaceWriter.Change _ = writer.change(List.of(state.inode))) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             submitLocked(state);
         }
     }

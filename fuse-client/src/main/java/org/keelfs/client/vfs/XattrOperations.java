@@ -70,7 +70,7 @@ final class XattrOperations {
             return;
         }
         call.beforeWait();
-        try (NamespaceWriter.Change _ = writer.change(List.of(inode))) {
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
             var _ = writer.submitOne(command);
             cache.forgetInode(inode);
         }

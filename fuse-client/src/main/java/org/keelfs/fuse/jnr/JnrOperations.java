@@ -191,7 +191,7 @@ final class JnrOperations extends FuseStubFS {
     public int mknod(String path, long mode, long rdev) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     forget(fs.makeNode(call, at.parent(), at.name(), (int) mode, (int) rdev));
                 });
     }
@@ -200,7 +200,7 @@ final class JnrOperations extends FuseStubFS {
     public int mkdir(String path, long mode) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     forget(fs.makeDirectory(call, at.parent(), at.name(), (int) mode & 07777));
                 });
     }
@@ -209,7 +209,7 @@ final class JnrOperations extends FuseStubFS {
     public int symlink(String target, String path) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     byte[] bytes = target.getBytes(StandardCharsets.UTF_8);
                     forget(fs.symlink(call, at.parent(), at.name(), bytes));
                 });
@@ -220,7 +220,7 @@ final class JnrOperations extends FuseStubFS {
         return done(
                 call -> {
                     InodeId inode = paths.inode(call, path);
-                    Paths.Place at = paths.place(call, newPath);
+                    Paths.LastComponent at = paths.lastComponent(call, newPath);
                     forget(fs.link(call, inode, at.parent(), at.name()));
                 });
     }
@@ -229,7 +229,7 @@ final class JnrOperations extends FuseStubFS {
     public int unlink(String path) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     fs.unlink(call, at.parent(), at.name());
                 });
     }
@@ -238,7 +238,7 @@ final class JnrOperations extends FuseStubFS {
     public int rmdir(String path) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     fs.removeDirectory(call, at.parent(), at.name());
                 });
     }
@@ -247,8 +247,8 @@ final class JnrOperations extends FuseStubFS {
     public int rename(String path, String newPath) {
         return done(
                 call -> {
-                    Paths.Place from = paths.place(call, path);
-                    Paths.Place to = paths.place(call, newPath);
+                    Paths.LastComponent from = paths.lastComponent(call, path);
+                    Paths.LastComponent to = paths.lastComponent(call, newPath);
                     fs.rename(call, from.parent(), from.name(), to.parent(), to.name(), 0);
                 });
     }
@@ -315,7 +315,7 @@ final class JnrOperations extends FuseStubFS {
     public int create(String path, long mode, FuseFileInfo info) {
         return done(
                 call -> {
-                    Paths.Place at = paths.place(call, path);
+                    Paths.LastComponent at = paths.lastComponent(call, path);
                     int flags = info.flags.intValue();
                     Created created =
                             fs.create(call, at.parent(), at.name(), (int) mode & 07777, flags);

@@ -25,12 +25,13 @@ final class Paths {
     }
 
     /** A name in a directory. */
-    record Place(InodeId parent, Name name) {}
+    record LastComponent(InodeId parent, Name name) {}
 
     /** Parent and name of the path's last component, which need not exist. */
-    Place place(Call call, String path) {
+    LastComponent lastComponent(Call call, String path) {
         int slash = path.lastIndexOf('/');
-        return new Place(inode(call, path.substring(0, slash)), name(path.substring(slash + 1)));
+        return new LastComponent(
+                inode(call, path.substring(0, slash)), name(path.substring(slash + 1)));
     }
 
     InodeId inode(Call call, String path) {

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.client.quorum.ChunkIo.Opened;
 import org.keelfs.client.quorum.ChunkIo.Want;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -40,9 +40,9 @@ class FramesInFlightTest {
         for (int i = 0; i < CHUNKS; i++) {
             wants.add(Want.create(new InodeId(7), i, new byte[] {(byte) i}));
         }
-        List<Opened> opened = mount.open(wants).join();
+        List<WantAnswer> opened = mount.open(wants).join();
         cluster.nodes.forEach(node -> node.replyAfterMs = REPLY_MS);
-        for (Opened each : opened) {
+        for (WantAnswer each : opened) {
             OpenChunk chunk = Objects.requireNonNull(each.chunk());
             PayloadBuffer bytes = cluster.replies.allocate(sectors * Payload.STORED_SECTOR_BYTES);
             var run = new SectorRun(0, sectors);

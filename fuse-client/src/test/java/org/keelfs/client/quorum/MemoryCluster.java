@@ -17,6 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Place;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -62,7 +63,7 @@ public final class MemoryCluster implements AutoCloseable {
     public final AtomicReference<@Nullable Runnable> behindFind = new AtomicReference<>();
 
     private final AtomicLong sessions = new AtomicLong();
-    private final Map<ChunkState.Place, Row> rows = new HashMap<>();
+    private final Map<Place, Row> rows = new HashMap<>();
     private int firstMember = 1;
     private long epochs = 10;
     private long chunkIds = 100;
@@ -198,13 +199,13 @@ public final class MemoryCluster implements AutoCloseable {
     }
 
     private synchronized Layout layout(LayoutWant want, long session) {
-        var place = new ChunkState.Place(new InodeId(want.getInode()), want.getChunkIndex());
+        var place = new Place(new InodeId(want.getInode()), want.getChunkIndex());
         var answer =
                 Layout.newBuilder().setInode(want.getInode()).setChunkIndex(want.getChunkIndex());
         if (want.getFind() != 0) {
             rows.keySet().stream()
                     .filter(p -> p.inode().equals(place.inode()) && p.index() >= place.index())
-                    .map(ChunkState.Place::index)
+                    .map(Place::index)
                     .sorted()
                     .limit(want.getFind())
                     .forEach(answer::addFound);
@@ -271,7 +272,7 @@ public final class MemoryCluster implements AutoCloseable {
 
     /** Whether the metadata server knows a chunk there. */
     public synchronized boolean hasChunk(InodeId inode, long index) {
-        return rows.containsKey(new ChunkState.Place(inode, index));
+        return rows.containsKey(new Place(inode, index));
     }
 
     /** The chunks of a file from an index on are dropped, as a truncation does it. */

@@ -123,7 +123,7 @@ final class SimHealing {
                 fresh,
                 cluster.metadata.originOf(fresh),
                 outcome -> {
-                    if (outcome instanceof SealOutcome.Opened opened) {
+                    if (outcome instanceof SealOutcome.Sealed opened) {
                         commit(id, row, from, to, opened, end);
                     } else {
                         end(id, row, end);
@@ -150,7 +150,7 @@ final class SimHealing {
             ChunkRow row,
             ReplicaSet from,
             ReplicaSet to,
-            SealOutcome.Opened opened,
+            SealOutcome.Sealed opened,
             Runnable end) {
         boolean late = !cluster.healed() && cluster.scheduler.chance(25);
         cluster.scheduler.after(

@@ -117,7 +117,7 @@ final class SimIo {
     private void readPart(
             SimOperation read,
             ChunkSession session,
-            ArrayDeque<ReadPlan.Part> parts,
+            ArrayDeque<ReadPlan.RunPart> parts,
             List<Long> values) {
         var part = parts.poll();
         if (part == null) {

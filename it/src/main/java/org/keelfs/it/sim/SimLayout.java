@@ -22,7 +22,7 @@ record SimLayout(
         @Nullable ChunkRow chunk,
         @Nullable Hint hint,
         @Nullable WholeChunk before,
-        Membership.@Nullable Origin origin) {
+        Membership.@Nullable CopySource origin) {
     /**
      * The membership in the capability for a round.
      *

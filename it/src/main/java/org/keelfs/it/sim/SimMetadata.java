@@ -272,11 +272,11 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** The origin of a copy that is not recorded OPEN. */
-    Membership.@Nullable Origin originOf(ChunkRow row) {
+    Membership.@Nullable CopySource originOf(ChunkRow row) {
         var from = Copies.originOf(tables, row);
         return from == null
                 ? null
-                : new Membership.Origin(from.id(), from.frozenEpoch(), row.createdEpoch());
+                : new Membership.CopySource(from.id(), from.frozenEpoch(), row.createdEpoch());
     }
 
     /** The sealer reports the chunk OPEN. */
@@ -431,7 +431,10 @@ final class SimMetadata implements SimLeases.Port {
      * @param origin of a copy that the round is to open
      */
     <O> void run(
-            Round<O> round, ChunkRow row, Membership.@Nullable Origin origin, Consumer<O> done) {
+            Round<O> round,
+            ChunkRow row,
+            Membership.@Nullable CopySource origin,
+            Consumer<O> done) {
         new RoundRunner<>(
                         cluster,
                         ENDPOINT,

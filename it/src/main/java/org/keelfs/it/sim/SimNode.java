@@ -73,7 +73,7 @@ final class SimNode {
     private void copyFirst(
             RegisterRequest request,
             Membership membership,
-            Membership.Origin origin,
+            Membership.CopySource origin,
             Consumer<RegisterReply> reply) {
         var digest = register.frozen(origin);
         if (digest == null) {

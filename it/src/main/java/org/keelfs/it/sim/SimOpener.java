@@ -197,7 +197,7 @@ final class SimOpener {
                             if (!session.equals(client.session())) {
                                 return;
                             }
-                            if (outcome instanceof SealOutcome.Opened opened) {
+                            if (outcome instanceof SealOutcome.Sealed opened) {
                                 cluster.history.opened(opened.epoch());
                                 use(held, false, opened.sealed(), null);
                                 report(held);

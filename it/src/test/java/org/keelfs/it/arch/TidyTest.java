@@ -223,7 +223,7 @@ final class TidyTest {
     @Test
     void noClassHasManyMutableFields() throws IOException {
         eachTree(
-                name -> name.contains("src/main/java/") && !name.startsWith("it/"),
+                TidyTest::isProduct,
                 (unit, trees) ->
                         new TreePathScanner<Void, Void>() {
                             @Override
@@ -295,7 +295,7 @@ final class TidyTest {
     }
 
     @Test
-    void noTwoTypesHaveOneName() {
+    void noTwoTypesHaveOneName() throws IOException {
         var places = new TreeMap<String, String>();
         for (String name : FILES.keySet()) {
             String type = simpleName(name);
@@ -304,7 +304,26 @@ final class TidyTest {
                 complainIf(other != null, name, "has the name of " + other);
             }
         }
+        eachTree(
+                TidyTest::isProduct,
+                (unit, trees) ->
+                        new TreePathScanner<Void, Boolean>() {
+                            @Override
+                            public Void visitClass(ClassTree type, Boolean nested) {
+                                String name = type.getSimpleName().toString();
+                                String other = places.getOrDefault(name, "");
+                                complainIf(
+                                        nested && isProduct(other),
+                                        path(unit),
+                                        "the nested " + name + " has the name of " + other);
+                                return super.visitClass(type, true);
+                            }
+                        }.scan(unit, false));
         assertTidy();
+    }
+
+    private static boolean isProduct(String path) {
+        return path.contains("src/main/java/") && !path.startsWith("it/");
     }
 
     @Test

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.client.activity.MountInspector;
-import org.keelfs.client.activity.MountInspector.Use;
+import org.keelfs.client.activity.MountInspector.ProcessActivity;
 import org.keelfs.client.activity.MountInspector.Wait;
 import org.keelfs.fuse.kernel.MountQuestions;
 import org.keelfs.it.cluster.Background;
@@ -172,7 +172,8 @@ final class ExplainedWaitsTest {
         cluster.shell("for i in $(seq 20); do sh -c 'date > short; cat short'; done", SHELL)
                 .orThrow();
         String answer = MountQuestions.ask(cluster.mount(1), MountInspector.PROCESSES);
-        List<Use> uses = List.of(new ObjectMapper().readValue(answer, Use[].class));
+        List<ProcessActivity> uses =
+                List.of(new ObjectMapper().readValue(answer, ProcessActivity[].class));
         assertEquals(1, uses.stream().filter(use -> use.pid() == 0).count(), uses::toString);
         cluster.keelfs("top", cluster.mount(1).toString()).orThrow();
     }

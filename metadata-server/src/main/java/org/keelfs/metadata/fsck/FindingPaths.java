@@ -28,13 +28,13 @@ final class FindingPaths {
 
     private final Tables tables;
     private final TableCheck.Steps steps;
-    private final Map<InodeId, Link> links = new HashMap<>();
+    private final Map<InodeId, InodeName> links = new HashMap<>();
 
     /** The files of chunks that were cloned, or that left their first file. */
     private final Map<ChunkId, Set<InodeId>> files = new HashMap<>();
 
     /** One name of an inode. */
-    private record Link(InodeId directory, String name) {}
+    private record InodeName(InodeId directory, String name) {}
 
     /** Searches the paths of these findings. */
     FindingPaths(Tables tables, Collection<Finding> findings, TableCheck.Steps steps) {
@@ -94,7 +94,7 @@ final class FindingPaths {
                         if (wanted.contains(entry.inode())) {
                             links.put(
                                     entry.inode(),
-                                    new Link(directory.id(), entry.name().toString()));
+                                    new InodeName(directory.id(), entry.name().toString()));
                         }
                     });
         }
@@ -119,7 +119,7 @@ final class FindingPaths {
             if (volume != null && volume.root().equals(at)) {
                 return volume.name() + ":" + (path.isEmpty() ? "/" : path);
             }
-            Link link = links.computeIfAbsent(at, directory -> nameOf(directory, row));
+            InodeName link = links.computeIfAbsent(at, directory -> nameOf(directory, row));
             if (link == null) {
                 return at + path.toString();
             }
@@ -130,17 +130,17 @@ final class FindingPaths {
     }
 
     /** Directories know where they are. Null for other inodes, and without a name there. */
-    private @Nullable Link nameOf(InodeId inode, @Nullable InodeRow row) {
+    private @Nullable InodeName nameOf(InodeId inode, @Nullable InodeRow row) {
         if (row == null || !row.isDirectory()) {
             return null;
         }
-        Link[] found = {null};
+        InodeName[] found = {null};
         TableCheck.forEachEntry(
                 tables,
                 row.parent(),
                 entry -> {
                     if (entry.inode().equals(inode)) {
-                        found[0] = new Link(row.parent(), entry.name().toString());
+                        found[0] = new InodeName(row.parent(), entry.name().toString());
                     }
                 });
         return found[0];

@@ -41,7 +41,7 @@ final class ReplicaCheck {
     private final TableCheck.Steps steps;
 
     /** Receives the verdicts on bad chunks. */
-    interface Chunks {
+    interface VerdictSink {
         void accept(List<Verdict> found) throws InterruptedException;
     }
 
@@ -53,7 +53,7 @@ final class ReplicaCheck {
     }
 
     /** Checks all chunks that pass the filter, and reports the bad ones in batches. */
-    void run(Predicate<ChunkRow> filter, Chunks out) throws InterruptedException {
+    void run(Predicate<ChunkRow> filter, VerdictSink out) throws InterruptedException {
         List<Verdict> suspects = new ArrayList<>();
         long last = 0;
         List<ChunkRow> rows;

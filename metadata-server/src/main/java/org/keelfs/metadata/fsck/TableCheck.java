@@ -298,7 +298,7 @@ final class TableCheck {
                             row.inode(),
                             row.id(),
                             detail.formatted(row.id(), row.copies(), unfinished),
-                            new RowRepair.Copies(
+                            new RowRepair.CopyCount(
                                     row.id(), row.references(), row.copies(), unfinished)));
         }
     }

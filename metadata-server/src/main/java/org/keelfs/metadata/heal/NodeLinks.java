@@ -25,10 +25,10 @@ public final class NodeLinks {
     private final Function<NodeRow, RpcClient> connect;
     private final NodeTable nodes;
     private final ByteString subject;
-    private final Map<NodeId, Link> links = new HashMap<>();
+    private final Map<NodeId, NodeClient> links = new HashMap<>();
 
     /** Where a node listens. A node that moved gets another client. */
-    private record Link(String host, int port, RpcClient client) {}
+    private record NodeClient(String host, int port, RpcClient client) {}
 
     /**
      * @param subject this server, as capabilities name it
@@ -80,12 +80,12 @@ public final class NodeLinks {
             return null;
         }
         NodeRow row = node.row();
-        Link link = links.get(id);
+        NodeClient link = links.get(id);
         if (link == null || !link.host().equals(row.host()) || link.port() != row.port()) {
             if (link != null) {
                 link.client().close();
             }
-            link = new Link(row.host(), row.port(), connect.apply(row));
+            link = new NodeClient(row.host(), row.port(), connect.apply(row));
             links.put(id, link);
         }
         return link.client();

@@ -32,12 +32,12 @@ public final class ReplicaCensus {
     private static final long PAUSE_NS = 5_000_000_000L;
 
     /**
-     * The places of some chunks' replicas.
+     * The nodes that have the replicas of some chunks.
      *
      * @param whole nodes that did not lose their replica
      * @param size of the replica set
      */
-    private record Place(List<NodeId> whole, int size) {
+    private record WholeReplicas(List<NodeId> whole, int size) {
         int left(Predicate<NodeId> usable) {
             return (int) whole.stream().filter(usable).count();
         }
@@ -70,8 +70,8 @@ public final class ReplicaCensus {
     private final MetadataLog log;
     private final NodeTable nodes;
     private final Clock clock;
-    private Map<Place, Long> counted = Map.of();
-    private Map<Place, Long> counting = new HashMap<>();
+    private Map<WholeReplicas, Long> counted = Map.of();
+    private Map<WholeReplicas, Long> counting = new HashMap<>();
     private Crowded crowded = new Crowded(0, 0);
     private Crowded crowding = new Crowded(0, 0);
     private ChunkId last = new ChunkId(0);
@@ -110,7 +110,7 @@ public final class ReplicaCensus {
         var chooser =
                 new MoveChooser(nodes.places(nowNs), nodes.candidates(nowNs), Set.of(), Map.of());
         for (ChunkRow row : rows) {
-            counting.merge(placeOf(row), 1L, Long::sum);
+            counting.merge(wholeReplicasOf(row), 1L, Long::sum);
             crowding = crowding.with(chooser.urgency(row.replicas()));
         }
         if (rows.size() == STEP_ROWS) {
@@ -133,7 +133,7 @@ public final class ReplicaCensus {
      * A mute node may have its replica back by now. The server is not told, so the replica does not
      * count.
      */
-    private Place placeOf(ChunkRow row) {
+    private WholeReplicas wholeReplicasOf(ChunkRow row) {
         List<NodeId> whole = new ArrayList<>(row.replicas().size());
         for (NodeId id : row.replicas().nodes()) {
             NodeTable.Node node = nodes.node(id);
@@ -141,7 +141,7 @@ public final class ReplicaCensus {
                 whole.add(id);
             }
         }
-        return new Place(whole, row.replicas().size());
+        return new WholeReplicas(whole, row.replicas().size());
     }
 
     /** Runs the action when all present chunks have been counted. */
@@ -173,10 +173,10 @@ public final class ReplicaCensus {
         SortedMap<Short, Long> chunks =
                 new TreeMap<>(Comparator.comparingInt(Short::left).thenComparing(Short::of));
         counted.forEach(
-                (place, count) -> {
-                    int left = place.left(node -> nodes.isAlive(node, nowNs));
-                    if (left < place.size) {
-                        chunks.merge(new Short(left, place.size), count, Long::sum);
+                (replicas, count) -> {
+                    int left = replicas.left(node -> nodes.isAlive(node, nowNs));
+                    if (left < replicas.size) {
+                        chunks.merge(new Short(left, replicas.size), count, Long::sum);
                     }
                 });
         return chunks;
@@ -194,11 +194,12 @@ public final class ReplicaCensus {
         long withoutMajority = 0;
         long lost = 0;
         for (var entry : counted.entrySet()) {
-            Place place = entry.getKey();
-            if (place.whole.contains(removed)) {
-                int left = place.left(node -> !node.equals(removed) && nodes.isAlive(node, nowNs));
+            WholeReplicas replicas = entry.getKey();
+            if (replicas.whole.contains(removed)) {
+                int left =
+                        replicas.left(node -> !node.equals(removed) && nodes.isAlive(node, nowNs));
                 held += entry.getValue();
-                withoutMajority += left < place.size / 2 + 1 ? entry.getValue() : 0;
+                withoutMajority += left < replicas.size / 2 + 1 ? entry.getValue() : 0;
                 lost += left == 0 ? entry.getValue() : 0;
             }
         }

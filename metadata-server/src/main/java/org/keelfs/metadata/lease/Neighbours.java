@@ -25,9 +25,9 @@ public final class Neighbours {
     /** Files and directories remembered; about 150 bytes each. */
     private static final int REMEMBERED_MAX = 10_000;
 
-    private record Place(InodeId directory, long position) {}
+    private record DirectoryPosition(InodeId directory, long position) {}
 
-    private record Walk(SessionId session, InodeId directory, LeaseNeed.Kind kind) {}
+    private record DirectoryWalk(SessionId session, InodeId directory, LeaseNeed.Kind kind) {}
 
     /**
      * The last wait of a walk.
@@ -41,8 +41,8 @@ public final class Neighbours {
     }
 
     private final MetadataLog log;
-    private final Map<InodeId, Place> places = new Latest<>();
-    private final Map<Walk, Step> steps = new Latest<>();
+    private final Map<InodeId, DirectoryPosition> positions = new Latest<>();
+    private final Map<DirectoryWalk, Step> steps = new Latest<>();
     private final Map<SessionId, Step> walkers = new Latest<>();
 
     private static final class Latest<K, V> extends LinkedHashMap<K, V> {
@@ -61,24 +61,24 @@ public final class Neighbours {
     /** A mount has looked up this name, or listed it. */
     public void onShown(InodeId directory, @Nullable EntryRow entry) {
         if (entry != null) {
-            places.put(entry.inode(), new Place(directory, entry.position()));
+            positions.put(entry.inode(), new DirectoryPosition(directory, entry.position()));
         }
     }
 
     /** The directory where a mount has last seen this inode; null when it was long ago. */
     public @Nullable InodeId directoryOf(InodeId inode) {
-        Place place = places.get(inode);
-        return place == null ? null : place.directory();
+        DirectoryPosition at = positions.get(inode);
+        return at == null ? null : at.directory();
     }
 
     /** A mount waits for another mount's lease. Returns the leases that it will need next. */
     List<LeaseNeed> onWait(SessionId session, LeaseNeed need, long nowNs) {
-        Place place = places.get(need.inode());
-        if (place == null) {
+        DirectoryPosition at = positions.get(need.inode());
+        if (at == null) {
             return List.of();
         }
-        long position = place.position();
-        var walk = new Walk(session, place.directory(), need.kind());
+        long position = at.position();
+        var walk = new DirectoryWalk(session, at.directory(), need.kind());
         Step before = steps.get(walk);
         if (before != null && !before.isRecent(nowNs)) {
             before = null;
@@ -86,9 +86,7 @@ public final class Neighbours {
         // Repeated waits for the same file are no walk through the directory.
         boolean goesOn = before != null && position > Math.max(before.position(), before.end());
         List<EntryRow> next =
-                goesOn
-                        ? log.read(t -> t.entriesAfter(place.directory(), position, FILES))
-                        : List.of();
+                goesOn ? log.read(t -> t.entriesAfter(at.directory(), position, FILES)) : List.of();
         long known = before == null ? 0 : before.end();
         long end = next.isEmpty() ? known : next.getLast().position();
         var step = new Step(position, end, nowNs);
@@ -104,9 +102,9 @@ public final class Neighbours {
      * A mount looks each file up before it changes or removes it. If it did so with the last file,
      * the next ones are needed for that too.
      */
-    private LeaseNeed.Kind lastUse(Walk walk, Step lookedUp) {
+    private LeaseNeed.Kind lastUse(DirectoryWalk walk, Step lookedUp) {
         for (LeaseNeed.Kind kind : List.of(LeaseNeed.Kind.CLEAR, LeaseNeed.Kind.WRITE)) {
-            Step change = steps.get(new Walk(walk.session(), walk.directory(), kind));
+            Step change = steps.get(new DirectoryWalk(walk.session(), walk.directory(), kind));
             if (change != null && change.position() == lookedUp.position()) {
                 return kind;
             }

@@ -9,7 +9,7 @@ import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Meters.Sample;
 import org.keelfs.metrics.Metric;
 import org.keelfs.report.ClusterReport;
-import org.keelfs.report.ClusterReport.Mount;
+import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -84,7 +84,7 @@ public record ClusterMetrics(Monitor monitor) {
                 .flatMap(mount -> kinds(mount, value));
     }
 
-    private static Stream<Sample> kinds(Mount mount, ToDoubleFunction<Operations> value) {
+    private static Stream<Sample> kinds(MountSummary mount, ToDoubleFunction<Operations> value) {
         return mount.operations().entrySet().stream()
                 .map(
                         each ->
@@ -99,7 +99,7 @@ public record ClusterMetrics(Monitor monitor) {
                 .map(mount -> new Sample(longestWait(mount), mount.mount()));
     }
 
-    private static double longestWait(Mount mount) {
+    private static double longestWait(MountSummary mount) {
         return mount.waits().stream().mapToDouble(Waiting::seconds).max().orElse(0);
     }
 }

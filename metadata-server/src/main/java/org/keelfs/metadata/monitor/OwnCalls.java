@@ -28,7 +28,7 @@ public final class OwnCalls {
         this.service = service;
     }
 
-    private record Call(
+    private record OwnRequest(
             RpcMethod method, MessageLite body, CompletableFuture<MessageLite> answer, long startNs)
             implements RpcRequest {
         @Override
@@ -83,7 +83,7 @@ public final class OwnCalls {
      */
     <M extends MessageLite> M call(RpcMethod method, MessageLite body, Class<M> reply) {
         var answer = new CompletableFuture<MessageLite>().orTimeout(TIMEOUT_S, TimeUnit.SECONDS);
-        service.onRequest(new Call(method, body, answer, System.nanoTime()));
+        service.onRequest(new OwnRequest(method, body, answer, System.nanoTime()));
         return reply.cast(answer.join());
     }
 }

@@ -19,12 +19,12 @@ import org.keelfs.namespace.VolumeRow;
  * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
  */
 public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate)
-        implements MetadataCommand<OpenSessionCommand.Opened> {
+        implements MetadataCommand<OpenSessionCommand.NewSession> {
     /** The session and its volume. */
-    public record Opened(SessionRow session, VolumeRow volume) {}
+    public record NewSession(SessionRow session, VolumeRow volume) {}
 
     @Override
-    public Opened apply(Tables tables) {
+    public NewSession apply(Tables tables) {
         for (VolumeRow row : tables.volumes()) {
             if (row.name().equals(volume)) {
                 SessionRow session =
@@ -38,7 +38,7 @@ public record OpenSessionCommand(String volume, byte[] mountId, byte[] certifica
                                 0,
                                 InodePool.EMPTY.refilled(tables).refilled(tables));
                 tables.putSession(session);
-                return new Opened(session, row);
+                return new NewSession(session, row);
             }
         }
         throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");

@@ -276,7 +276,7 @@ final class TableCheckTest {
         copyOf(clone, 0);
         assertEquals(List.of(), check());
         for (int wrong : new int[] {0, 2}) {
-            assertTrue(new RowRepair.Copies(origin, 2, 1, wrong).apply(tables));
+            assertTrue(new RowRepair.CopyCount(origin, 2, 1, wrong).apply(tables));
             foundAndRepaired(Kind.REFERENCES, "v:/dir/file");
         }
     }

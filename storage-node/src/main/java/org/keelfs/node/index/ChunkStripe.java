@@ -98,9 +98,9 @@ final class ChunkStripe {
         }
     }
 
-    private static IndexFile.Change change(ChunkEntry entry) {
+    private static IndexFile.EntryUpdate change(ChunkEntry entry) {
         var state = entry.state;
-        return new IndexFile.Change(entry.chunk, state == null ? null : entry.encode(state));
+        return new IndexFile.EntryUpdate(entry.chunk, state == null ? null : entry.encode(state));
     }
 
     /**
@@ -109,11 +109,11 @@ final class ChunkStripe {
      *
      * @param position the log must be durable up to here before they are written
      */
-    record Flush(List<IndexFile.Change> changes, List<ChunkEntry> entries, long position) {}
+    record Flush(List<IndexFile.EntryUpdate> changes, List<ChunkEntry> entries, long position) {}
 
     /** Encodes the changed entries. Takes the monitor itself. */
     Flush beginFlush() {
-        var changes = new ArrayList<IndexFile.Change>();
+        var changes = new ArrayList<IndexFile.EntryUpdate>();
         var flushed = new ArrayList<ChunkEntry>();
         long position = 0;
         synchronized (this) {

@@ -87,9 +87,9 @@ final class IndexFile implements AutoCloseable {
     }
 
     /** A change to one chunk: its encoded entry, or null when the chunk is deleted. */
-    record Change(long chunk, byte @Nullable [] entry) {}
+    record EntryUpdate(long chunk, byte @Nullable [] entry) {}
 
-    void write(List<Change> changes) {
+    void write(List<EntryUpdate> changes) {
         try (var batch = new WriteBatch()) {
             for (var change : changes) {
                 byte[] entry = change.entry();

@@ -176,7 +176,7 @@ public final class ChunkMover implements AutoCloseable {
         var plan = new SealPlan(grant, voters, whole, null, times);
         SealRound round = order.getCopy() ? new CopySeal(plan) : new SealRound(plan);
         SealOutcome outcome = new RoundCaller<SealOutcome>(calls).run(round);
-        if (!(outcome instanceof SealOutcome.Opened opened)) {
+        if (!(outcome instanceof SealOutcome.Sealed opened)) {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);
         }
         return DigestValue.newBuilder()
@@ -363,7 +363,7 @@ public final class ChunkMover implements AutoCloseable {
             return taken;
         }
 
-        private <T> T ask(NodeId node, RegisterRequest request, Use<T> use)
+        private <T> T ask(NodeId node, RegisterRequest request, ReplyReader<T> use)
                 throws InterruptedException {
             RpcReply frame;
             try {
@@ -407,7 +407,7 @@ public final class ChunkMover implements AutoCloseable {
         T take(ChunkId chunk, List<ValueRun> values, ReplicaEffects<Integer> out);
     }
 
-    private interface Use<T> {
+    private interface ReplyReader<T> {
         T of(RegisterReply reply) throws InterruptedException;
     }
 

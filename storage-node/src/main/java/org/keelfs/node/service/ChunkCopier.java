@@ -105,7 +105,7 @@ public final class ChunkCopier {
     }
 
     /** Makes the copy, once at a time for each chunk, and passes its result on. */
-    void copy(ChunkId chunk, Membership.Origin origin, Consumer<Outcome> then) {
+    void copy(ChunkId chunk, Membership.CopySource origin, Consumer<Outcome> then) {
         synchronized (waiting) {
             var others = waiting.get(chunk);
             if (others != null) {
@@ -132,7 +132,7 @@ public final class ChunkCopier {
         }
     }
 
-    private Outcome run(ChunkId chunk, Membership.Origin origin) {
+    private Outcome run(ChunkId chunk, Membership.CopySource origin) {
         try {
             Digest digest = locked(origin.chunk(), () -> register.frozen(origin));
             if (digest == null) {
@@ -153,7 +153,7 @@ public final class ChunkCopier {
         return Outcome.FAILED;
     }
 
-    private void copy(ChunkId chunk, Membership.Origin origin, Digest digest)
+    private void copy(ChunkId chunk, Membership.CopySource origin, Digest digest)
             throws CopyFailed, InterruptedException {
         // Bytes that are not durable must not be read. The chunk is frozen, so no more are added.
         store.commit().awaitDurable(locked(origin.chunk(), () -> index.position(origin.chunk())));
@@ -181,7 +181,7 @@ public final class ChunkCopier {
         step(new RegisterRequest.Install(chunk, origin.createdEpoch(), holes, digest), first);
     }
 
-    private void stage(ChunkId chunk, Membership.Origin origin, SectorRun piece, boolean first)
+    private void stage(ChunkId chunk, Membership.CopySource origin, SectorRun piece, boolean first)
             throws CopyFailed, InterruptedException {
         int length = piece.count() * Payload.STORED_SECTOR_BYTES;
         while (!store.commit().hasRoom(length)) {

@@ -234,7 +234,7 @@ public final class SectorService {
                 capability.getCreatedEpoch(),
                 capability.getOrigin() == 0 || copied == ChunkCopier.Outcome.BEHIND
                         ? null
-                        : new Membership.Origin(
+                        : new Membership.CopySource(
                                 new ChunkId(capability.getOrigin()),
                                 capability.getOriginEpoch(),
                                 capability.getCopiedEpoch()));

@@ -55,7 +55,7 @@ public final class GroupCommit implements AutoCloseable {
     private final Condition work = lock.newCondition();
 
     @GuardedBy("lock")
-    private List<SegmentLog.Entry> queue = new ArrayList<>();
+    private List<SegmentLog.PendingRecord> queue = new ArrayList<>();
 
     @GuardedBy("lock")
     private List<Waiter> waiters = new ArrayList<>();
@@ -114,7 +114,7 @@ public final class GroupCommit implements AutoCloseable {
      * @return the record's position
      */
     public long append(LogRecord record, PayloadBuffer... payload) {
-        var entry = SegmentLog.Entry.of(record, payload);
+        var entry = SegmentLog.PendingRecord.of(record, payload);
         lock.lock();
         try {
             checkAlive();
@@ -131,7 +131,7 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     @GuardedBy("lock")
-    private void enqueue(SegmentLog.Entry entry) {
+    private void enqueue(SegmentLog.PendingRecord entry) {
         queue.add(entry);
         var _ = inFlightBytes.addAndGet(entry.recordBytes());
         var _ = appendedBytes.addAndGet(entry.recordBytes());
@@ -190,7 +190,7 @@ public final class GroupCommit implements AutoCloseable {
             return;
         }
         try {
-            List<SegmentLog.Entry> batch;
+            List<SegmentLog.PendingRecord> batch;
             lock.lock();
             try {
                 if (closing || !waiters.isEmpty() || queuedBytes > OWN_BYTES_MAX) {
@@ -290,7 +290,7 @@ public final class GroupCommit implements AutoCloseable {
     /** Returns true when the log is closed. */
     @GuardedBy("files")
     private boolean commitWaiting(boolean quiet) throws IOException {
-        List<SegmentLog.Entry> batch;
+        List<SegmentLog.PendingRecord> batch;
         boolean last;
         lock.lock();
         try {
@@ -318,14 +318,14 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     @GuardedBy("lock")
-    private List<SegmentLog.Entry> takeQueue() {
-        List<SegmentLog.Entry> batch = queue;
+    private List<SegmentLog.PendingRecord> takeQueue() {
+        List<SegmentLog.PendingRecord> batch = queue;
         queue = new ArrayList<>();
         queuedBytes = 0;
         return batch;
     }
 
-    private static boolean isMark(List<SegmentLog.Entry> batch) {
+    private static boolean isMark(List<SegmentLog.PendingRecord> batch) {
         return batch.size() == 1 && batch.getFirst().record().kind() == LogRecord.Kind.COMMIT_MARK;
     }
 
@@ -352,12 +352,12 @@ public final class GroupCommit implements AutoCloseable {
 
     @GuardedBy("lock")
     private void addMark() {
-        var entry = SegmentLog.Entry.of(LogRecord.commitMark(), new PayloadBuffer[0]);
+        var entry = SegmentLog.PendingRecord.of(LogRecord.commitMark(), new PayloadBuffer[0]);
         log.place(entry);
         enqueue(entry);
     }
 
-    private void commit(List<SegmentLog.Entry> batch) throws IOException {
+    private void commit(List<SegmentLog.PendingRecord> batch) throws IOException {
         long startNs = System.nanoTime();
         if (!batch.isEmpty()) {
             log.writeAndForce(batch, durable);
@@ -396,7 +396,7 @@ public final class GroupCommit implements AutoCloseable {
     }
 
     /** Releases the buffers of a written batch. Its bytes are not in flight any more. */
-    private long giveBack(List<SegmentLog.Entry> batch) {
+    private long giveBack(List<SegmentLog.PendingRecord> batch) {
         long batchBytes = 0;
         for (var entry : batch) {
             batchBytes += entry.recordBytes();

@@ -84,8 +84,9 @@ public final class SegmentLog implements Segment.Files {
     }
 
     /** A record with its payload, on its way to the disk. Holds one count of each buffer. */
-    record Entry(LogRecord record, PayloadBuffer[] payload, int headerBytes, int recordBytes) {
-        static Entry of(LogRecord record, PayloadBuffer[] payload) {
+    record PendingRecord(
+            LogRecord record, PayloadBuffer[] payload, int headerBytes, int recordBytes) {
+        static PendingRecord of(LogRecord record, PayloadBuffer[] payload) {
             int bytes = 0;
             for (var buffer : payload) {
                 bytes += buffer.length();
@@ -93,7 +94,7 @@ public final class SegmentLog implements Segment.Files {
             Invariant.check(
                     bytes == record.sectorCount() * Payload.STORED_SECTOR_BYTES,
                     "payload is as long as the runs say");
-            return new Entry(
+            return new PendingRecord(
                     record,
                     payload,
                     RecordCodec.headerBytes(record),
@@ -102,7 +103,7 @@ public final class SegmentLog implements Segment.Files {
     }
 
     /** Gives the record its place at the end of the log. */
-    void place(Entry entry) {
+    void place(PendingRecord entry) {
         int bytes = entry.recordBytes();
         Invariant.check(
                 bytes <= segmentBytes - RecordCodec.SEGMENT_HEADER_BYTES,
@@ -156,7 +157,7 @@ public final class SegmentLog implements Segment.Files {
     }
 
     /** Writes a batch and makes it durable. The records carry the present durable position. */
-    void writeAndForce(List<Entry> batch, long durable) throws IOException {
+    void writeAndForce(List<PendingRecord> batch, long durable) throws IOException {
         int from = 0;
         while (from < batch.size()) {
             int number = LogPosition.segment(batch.get(from).record().start());
@@ -172,7 +173,7 @@ public final class SegmentLog implements Segment.Files {
     }
 
     /** Writes a record without forcing it. */
-    void writeOnly(Entry entry, long durable) throws IOException {
+    void writeOnly(PendingRecord entry, long durable) throws IOException {
         write(LogPosition.segment(entry.record().start()), List.of(entry), durable);
     }
 
@@ -196,7 +197,7 @@ public final class SegmentLog implements Segment.Files {
         return writtenEnd;
     }
 
-    private void write(int number, List<Entry> entries, long durable) throws IOException {
+    private void write(int number, List<PendingRecord> entries, long durable) throws IOException {
         var segment = segments.get(number);
         if (segment == null) {
             throw new IllegalStateException("no segment " + number);
@@ -247,7 +248,7 @@ public final class SegmentLog implements Segment.Files {
         }
     }
 
-    private void add(Entry entry, long durable) throws IOException {
+    private void add(PendingRecord entry, long durable) throws IOException {
         var record = entry.record();
         if (entry.headerBytes() > headers.remaining() || bufferCount == BUFFERS_MAX) {
             flush();

@@ -26,7 +26,7 @@ class IndexFileTest {
         try (var file = new IndexFile(directory, 64 << 10)) {
             file.write(
                     LongStream.range(0, CHUNKS)
-                            .mapToObj(i -> new IndexFile.Change(2 * i, new byte[1]))
+                            .mapToObj(i -> new IndexFile.EntryUpdate(2 * i, new byte[1]))
                             .toList());
             file.checkpoint(1, 0);
             long before = bytesRead();

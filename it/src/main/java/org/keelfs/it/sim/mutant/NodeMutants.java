@@ -178,9 +178,9 @@ final class NodeMutants {
         public <R> ReplicaRegister<R> replica(ReplicaTable table) {
             return new ReplicaRegister<>(table) {
                 @Override
-                public @Nullable Digest frozen(Membership.Origin origin) {
+                public @Nullable Digest frozen(Membership.CopySource origin) {
                     return super.frozen(
-                            new Membership.Origin(origin.chunk(), 0, origin.createdEpoch()));
+                            new Membership.CopySource(origin.chunk(), 0, origin.createdEpoch()));
                 }
             };
         }
