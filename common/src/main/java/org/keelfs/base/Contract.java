@@ -5,7 +5,10 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/** What the null checker may conclude from a call, for example {@code "false, _ -> fail"}. */
+/**
+ * The conclusion that the null checker may draw from a call, for example {@code "false, _ ->
+ * fail"}.
+ */
 @Retention(RetentionPolicy.CLASS)
 @Target(ElementType.METHOD)
 @interface Contract {

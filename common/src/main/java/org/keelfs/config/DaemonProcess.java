@@ -25,8 +25,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What every long-running process of Keelfs does as a Unix daemon. Its files are private. SIGHUP
- * makes it open a new log file and read a new certificate.
+ * The Unix daemon's duties of every long-running process of Keelfs. The process's files are
+ * private. SIGHUP makes it open a new log file and read a new certificate.
  */
 public final class DaemonProcess {
     private static final Logger LOG = LoggerFactory.getLogger(DaemonProcess.class);

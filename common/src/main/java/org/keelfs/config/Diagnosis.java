@@ -45,7 +45,7 @@ public final class Diagnosis {
         return bytes.toByteArray();
     }
 
-    /** A web address for alerts may have a secret in it. It has commas, but no spaces. */
+    /** A web address for alerts may have a secret in it. The address has commas, but no spaces. */
     private static String settings(Record config) {
         return config.toString()
                 .replaceAll("(alertWebhook=)\\S+(?=, |]$)", "$1(hidden)")

@@ -10,8 +10,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * A volume's master key, encrypted under a password. It is made with the volume. The metadata
- * server stores it, and clients open it. Argon2id (RFC 9106) derives the key from the password.
+ * A volume's master key, encrypted under a password. The keyring is made with the volume. The
+ * metadata server stores it, and clients open it. Argon2id (RFC 9106) derives the key from the
+ * password.
  *
  * <pre>
  * offset size
@@ -26,8 +27,8 @@ import org.keelfs.base.FsException;
  */
 public final class Keyring {
     /**
-     * Memory of one guess. It takes about 0.2 s on one core: the second choice of RFC 9106, section
-     * 4.
+     * Memory of one guess. A guess takes about 0.2 s on one core: the second choice of RFC 9106,
+     * section 4.
      */
     private static final int MEMORY_KIB = 64 * 1024;
 

@@ -24,7 +24,7 @@ public record ChunkWant(
         boolean newEpoch,
         boolean takesOver,
         Use use) {
-    /** What a chunk is wanted for. */
+    /** The purpose for which a chunk is wanted. */
     public enum Use {
         /** To read; a holder of WRITE may write in the epoch unless the chunk is frozen. */
         READ,

@@ -171,7 +171,7 @@ public final class LeaseTable {
         }
     }
 
-    /** The mount closes its session. It has returned everything that matters. */
+    /** The mount closes its session. The mount has returned everything that matters. */
     public void onClose(SessionId session, long nowNs, LeaseEffects out) {
         remove(session, nowNs, out);
     }
@@ -367,8 +367,8 @@ public final class LeaseTable {
             if (nowNs >= s.silenceDeadlineNs(config)) {
                 evict(s, s.condemned ? "it did not return leases or locks" : "it is silent", out);
             } else if (nowNs >= s.stallDeadlineNs(config)) {
-                // The session learns this at its next renewal. It may use its leases until the
-                // last one ends.
+                // The session learns this at its next renewal. The session may use its leases
+                // until the last one ends.
                 s.condemned = true;
                 queues.refuseAll(s, out);
             } else if (nowNs >= s.repeatDeadlineNs(config)) {

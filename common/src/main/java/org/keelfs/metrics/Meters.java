@@ -23,8 +23,8 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * The metrics of one process. It reads them only when Prometheus asks, so they cost nothing else.
- * Filled by one thread at the start, read by any.
+ * The metrics of one process. The values are read only when Prometheus asks, so they cost nothing
+ * else. Filled by one thread at the start, read by any.
  */
 public final class Meters {
     private static final double NS = 1e9;

@@ -1,7 +1,7 @@
 package org.keelfs.model;
 
 /**
- * What stat(2) shows of an inode, and its version.
+ * The fields that stat(2) shows of an inode, and the inode's version.
  *
  * @param inode number
  * @param type file type

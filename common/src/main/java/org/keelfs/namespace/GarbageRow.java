@@ -25,7 +25,9 @@ public record GarbageRow(
         return fence && fencedEpoch == 0;
     }
 
-    /** The chunk in the epoch of its fence. It has no file any more: the root stands for it. */
+    /**
+     * The chunk in the epoch of its fence. The chunk has no file any more: the root stands for it.
+     */
     public ChunkRow inEpoch(long freshEpoch) {
         return ChunkRow.created(chunk, InodeId.ROOT, 0, epoch, new byte[0], replicas, 0)
                 .withEpoch(freshEpoch);

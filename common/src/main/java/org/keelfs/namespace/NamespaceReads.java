@@ -86,7 +86,7 @@ public final class NamespaceReads {
         return tables.entry(directory.id(), name);
     }
 
-    /** The inode of an entry. It exists as long as the entry. */
+    /** The inode of an entry. The inode exists as long as the entry. */
     static InodeRow named(NamespaceTables tables, EntryRow entry) {
         InodeRow row = tables.inode(entry.inode());
         if (row == null) {

@@ -29,8 +29,8 @@ public record RenameCommand(
     public static final int EXCHANGE = 2;
 
     /**
-     * RENAME_WHITEOUT of linux/fs.h: a character device 0/0 takes the old name. It tells overlayfs
-     * that a file of the lower layer is deleted.
+     * RENAME_WHITEOUT of linux/fs.h: a character device 0/0 takes the old name. This device tells
+     * overlayfs that a file of the lower layer is deleted.
      */
     public static final int WHITEOUT = 4;
 

@@ -11,9 +11,9 @@ import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 
 /**
- * One repair of the tables after a check found a mistake in them. It changes nothing unless the row
- * is as the check found it. The version of an inode changes with each of its names, so a count of
- * names is good as long as the version is the same.
+ * One repair of the tables after a check found a mistake in them. The repair changes nothing unless
+ * the row is as the check found it. The version of an inode changes with each of its names, so a
+ * count of names is good as long as the version is the same.
  */
 public sealed interface RowRepair {
     /** Directory in the root of a volume that gets the files without a name. */

@@ -216,7 +216,8 @@ public record SetAttributesCommand(
     }
 
     /**
-     * A new owner or group clears setuid, even for root. It clears setgid if the group may execute.
+     * A new owner or group clears setuid, even for root. The change also clears setgid if the group
+     * may execute.
      */
     private void chown(InodeEdit edit, Caller caller) {
         Attributes old = edit.attributes;

@@ -13,7 +13,7 @@ import org.keelfs.model.SessionId;
  */
 public record ChunkGrant(
         ChunkId chunk, long epoch, ReplicaSet set, SectorRun whole, Mode mode, SessionId session) {
-    /** What the lease on the file allows. */
+    /** The access that the lease on the file allows. */
     public enum Mode {
         /** Read. The epoch has no writer. */
         READ,

@@ -96,7 +96,10 @@ public class ChunkSession {
         }
     }
 
-    /** For a chunk that was created for this session in this epoch. It needs no seal (R11). */
+    /**
+     * For a chunk that was created for this session in this epoch. Such a chunk needs no seal
+     * (R11).
+     */
     public static ChunkSession created(ChunkGrant grant, CounterSource counters) {
         return new ChunkSession(grant, counters, MISSED_RUNS_MAX, true, grant.set().nodes(), null);
     }

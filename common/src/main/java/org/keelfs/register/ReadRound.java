@@ -64,8 +64,8 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     }
 
     /**
-     * Reads only the timestamps of a part. It ends with {@link ReadOutcome.Written}, also if a
-     * write is not settled.
+     * Reads only the timestamps of a part. The round ends with {@link ReadOutcome.Written}, also if
+     * a write is not settled.
      */
     public static ReadRound ofStamps(
             ChunkSession session, SectorRun part, List<NodeId> sources, RoundTimes times) {

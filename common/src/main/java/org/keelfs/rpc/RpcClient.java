@@ -1,10 +1,10 @@
 package org.keelfs.rpc;
 
 /**
- * A pool of connections to one peer. It connects for the first call, and again after a connection
- * broke. Calls wait while the pool connects. When that fails, they end UNREACHABLE, or REFUSED when
- * a certificate is the reason. Further calls end in the same way, without waiting, until the next
- * attempt.
+ * A pool of connections to one peer. The pool connects for the first call, and again after a
+ * connection broke. Calls wait while the pool connects. When that fails, they end UNREACHABLE, or
+ * REFUSED when a certificate is the reason. Further calls end in the same way, without waiting,
+ * until the next attempt.
  */
 public interface RpcClient extends RpcCaller, AutoCloseable {
     /** Host and port for logs. */

@@ -5,7 +5,10 @@ import com.google.protobuf.MessageLite;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
-/** The other end of one connection. It lives as long as the connection. Compare with {@code ==}. */
+/**
+ * The other end of one connection. This object lives as long as the connection. Compare with {@code
+ * ==}.
+ */
 public interface RpcPeer extends RpcCaller {
     /** Role in its certificate. */
     Role role();

@@ -7,8 +7,8 @@ import java.nio.ByteBuffer;
 import org.keelfs.buffer.PayloadBuffer;
 
 /**
- * The OK answer to a call. It holds one count of the payload: the receiver of the reply releases
- * it.
+ * The OK answer to a call. The reply holds one count of the payload: the receiver of the reply
+ * releases it.
  *
  * @param body encoded protobuf message
  * @param payload raw bytes behind the body, or length 0

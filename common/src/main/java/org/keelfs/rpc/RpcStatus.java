@@ -15,7 +15,7 @@ public enum RpcStatus {
     UNREACHABLE,
     /** The caller cancelled. The peer may have carried out the call. */
     CANCELLED,
-    /** The peer has no room for more. It did nothing. */
+    /** The peer has no room for more. The peer did nothing. */
     BUSY,
     /** The peer does not know the session: it evicted the session, or restarted without it. */
     SESSION_GONE,

@@ -40,8 +40,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The network of one process: event loops, TLS and buffers. It makes servers and clients. Calls go
- * both ways on every connection. Thread-safe.
+ * The network of one process: event loops, TLS and buffers. The transport makes servers and
+ * clients. Calls go both ways on every connection. Thread-safe.
  */
 public final class RpcTransport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RpcTransport.class);
@@ -130,7 +130,7 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /**
-     * Makes a pool of connections to one peer. It connects with the first call.
+     * Makes a pool of connections to one peer. The pool connects with the first call.
      *
      * @param expectedRole of the peer's certificate; other peers are refused
      * @param connections of the pool; a call goes to the one with the fewest unanswered bytes

@@ -31,7 +31,7 @@ public final class FrameCodec {
      */
     public static final int FRAME_BYTES_MAX = 4 << 20;
 
-    /** Longest error text on the wire. It keeps a header far below 64 KiB. */
+    /** Longest error text on the wire. This limit keeps a header far below 64 KiB. */
     public static final int ERROR_CHARS_MAX = 1000;
 
     private static final int HEADER_LENGTH_BYTES = 2;

@@ -2,7 +2,7 @@ package org.keelfs.wire;
 
 import org.keelfs.register.RegisterReply;
 
-/** What a node answers to one operation of a batch. */
+/** A node's answer to one operation of a batch. */
 public sealed interface SectorAnswer {
     /** The replica answered. */
     record Replied(RegisterReply reply) implements SectorAnswer {}

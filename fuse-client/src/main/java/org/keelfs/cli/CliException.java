@@ -1,6 +1,8 @@
 package org.keelfs.cli;
 
-/** A failure with a message of one line. It ends the command with this {@link ExitCode}. */
+/**
+ * A failure with a message of one line. The failure ends the command with this {@link ExitCode}.
+ */
 final class CliException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

@@ -8,7 +8,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.config.SecretFile;
 
 /**
- * Reads the password of a volume. It never comes from the command line, which other users can see.
+ * Reads the password of a volume. The password never comes from the command line, which other users
+ * can see.
  */
 final class PasswordFile {
     private PasswordFile() {}

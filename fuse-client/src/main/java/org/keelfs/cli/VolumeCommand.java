@@ -84,7 +84,10 @@ final class VolumeCommand {
     /** The volume of a new cluster. */
     static final String MAIN = "main";
 
-    /** Makes the volume {@link #MAIN}, unless it exists. It belongs to the user of this process. */
+    /**
+     * Makes the volume {@link #MAIN}, unless it exists. The volume belongs to the user of this
+     * process.
+     */
     static void makeMain(AdminConnection server, int replicas, Path password)
             throws IOException, InterruptedException {
         var all = server.volume(VolumeRequest.newBuilder().setList(true).build());

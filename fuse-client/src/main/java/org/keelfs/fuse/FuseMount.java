@@ -8,8 +8,8 @@ import org.keelfs.client.vfs.FileSystem;
 import org.keelfs.fuse.kernel.MountException;
 
 /**
- * A file system that is mounted through an adapter. It is made in two steps, because the file
- * system needs {@link #cache} before {@link #start} gets the file system. Thread-safe.
+ * A file system that is mounted through an adapter. The mount is made in two steps, because the
+ * file system needs {@link #cache} before {@link #start} gets the file system. Thread-safe.
  *
  * <p>After {@link #unmount}, requests (write-back, forgets) still come until {@link #awaitEnd}
  * returns true. A thread that serves the mount must never touch files in it.
@@ -44,7 +44,7 @@ public interface FuseMount extends AutoCloseable {
      */
     void unmount();
 
-    /** Removes the mount from the tree. It ends when the last program stops using it. */
+    /** Removes the mount from the tree. The mount ends when the last program stops using it. */
     void detach();
 
     /**

@@ -12,7 +12,10 @@ import java.security.SecureRandom;
 import java.util.Set;
 import org.keelfs.security.capability.CapabilityKeys;
 
-/** The secret that signs capabilities. It has a file of its own, which only its owner can read. */
+/**
+ * The secret that signs capabilities. The secret has a file of its own, which only its owner can
+ * read.
+ */
 final class CapabilitySecret {
     private static final String FILE = "capability.key";
 

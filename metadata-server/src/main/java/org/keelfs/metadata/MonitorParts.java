@@ -26,8 +26,8 @@ import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
 
 /**
- * The parts of a metadata server that watch the cluster. It takes the calls of the server, answers
- * DASHBOARD, and passes the others on. Thread-safe.
+ * The parts of a metadata server that watch the cluster. This handler takes the calls of the
+ * server, answers DASHBOARD, and passes the others on. Thread-safe.
  */
 final class MonitorParts implements RpcHandler, AutoCloseable {
     private static final String METRICS_KEY_FILE = "metrics-key";

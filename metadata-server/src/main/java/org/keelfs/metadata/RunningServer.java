@@ -171,7 +171,7 @@ public final class RunningServer implements AutoCloseable {
         }
     }
 
-    /** What all other parts need. */
+    /** The parts that all other parts need. */
     private record Base(
             LocalLog log, SerialExecutor serial, Executor executor, CapabilityKeys keys) {}
 

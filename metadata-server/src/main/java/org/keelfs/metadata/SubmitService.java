@@ -49,9 +49,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies batches of namespace commands. It recalls the leases of other mounts on what the batch
- * changes, fences chunks that an evicted session could still reach, submits the batch as one log
- * record, and answers. Confined to the service's executor.
+ * Applies batches of namespace commands. The service recalls the leases of other mounts on what the
+ * batch changes, fences chunks that an evicted session could still reach, submits the batch as one
+ * log record, and answers. Confined to the service's executor.
  */
 final class SubmitService {
     private static final Logger LOG = LoggerFactory.getLogger(SubmitService.class);

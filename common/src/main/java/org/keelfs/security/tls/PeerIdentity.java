@@ -87,8 +87,8 @@ public record PeerIdentity(
     }
 
     /**
-     * SHA-256 of role and name, lower-case hex. Sessions and capabilities are bound to it. It stays
-     * the same when the certificate is renewed.
+     * SHA-256 of role and name, lower-case hex. Sessions and capabilities are bound to it. The hash
+     * stays the same when the certificate is renewed.
      */
     public String subject() {
         return sha256((role + "/" + commonName).getBytes(StandardCharsets.UTF_8));

@@ -13,8 +13,8 @@ import org.keelfs.wire.proto.MetadataProto.Blocker;
 import org.keelfs.wire.proto.MetadataProto.ExplainReply;
 
 /**
- * Says what an operation waits for: storage nodes, the metadata server, or another program. It
- * looks at the present state of the mount, and asks the server for the other mounts. So an
+ * Says what an operation waits for: storage nodes, the metadata server, or another program. This
+ * class looks at the present state of the mount, and asks the server for the other mounts. So an
  * operation costs nothing extra while nobody asks. Thread-safe.
  */
 public final class WaitReasons {

@@ -300,7 +300,7 @@ public final class CachedDirectory {
         knownTo = 0;
     }
 
-    /** The cache has removed this directory. It stores nothing from now on. */
+    /** The cache has removed this directory. This object keeps nothing from now on. */
     synchronized void drop() {
         dropped = true;
         shrink();

@@ -25,9 +25,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends requests about locks, each of which takes effect once. There is one at a time for each
- * inode. It has a number, and is repeated until the server answers or the session is lost. A caller
- * that cannot wait leaves its request behind. The next request first finishes and undoes this one.
- * Thread-safe.
+ * inode. A request has a number, and is repeated until the server answers or the session is lost. A
+ * caller that cannot wait leaves its request behind. The next request first finishes and undoes
+ * this one. Thread-safe.
  */
 final class LockCalls {
     private static final Logger LOG = LoggerFactory.getLogger(LockCalls.class);

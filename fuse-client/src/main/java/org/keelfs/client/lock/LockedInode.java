@@ -18,8 +18,8 @@ import org.keelfs.model.InodeId;
 
 /**
  * The mount's locks on one inode. {@link #requestLock} is held during a request to the server, so
- * there is one at a time. The object's own monitor guards everything else. It is taken second, and
- * never held while waiting for anything but a change.
+ * there is one at a time. The object's own monitor guards everything else. The monitor is taken
+ * second, and never held while waiting for anything but a change.
  */
 final class LockedInode {
     /** A request without an answer. Its caller may have given up. */
@@ -40,7 +40,7 @@ final class LockedInode {
         }
     }
 
-    /** A call that asks for a lock, or tests for one. It may wait. */
+    /** A call that asks for a lock, or tests for one. The call may wait. */
     static final class Waiter {
         final LockedInode inode;
         final long number;

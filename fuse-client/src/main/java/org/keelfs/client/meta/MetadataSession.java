@@ -45,8 +45,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A mount's session with the metadata server. It repeats calls until their deadline, sends commands
- * exactly once, renews itself, and recovers when the session or the server's process ends.
+ * A mount's session with the metadata server. The session repeats calls until their deadline, sends
+ * commands exactly once, renews itself, and recovers when the session or the server's process ends.
  * Thread-safe; calls wait on virtual threads.
  */
 public final class MetadataSession implements AutoCloseable {

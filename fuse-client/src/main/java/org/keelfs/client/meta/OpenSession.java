@@ -21,7 +21,10 @@ final class OpenSession {
     /** Only one task at a time brings a restarted server up to date. */
     final AtomicBoolean recovering = new AtomicBoolean();
 
-    /** Number of the server's process that answered last. It changes when the server restarts. */
+    /**
+     * Number of the server's process that answered last. The number changes when the server
+     * restarts.
+     */
     volatile long newestIncarnation;
 
     /** Number of the process that has all commands that were answered before its start. */

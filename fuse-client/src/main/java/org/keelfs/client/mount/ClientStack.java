@@ -117,7 +117,8 @@ public final class ClientStack implements AutoCloseable {
     private final MountConfig config;
 
     /**
-     * The session sends events from its start. It has no leases before the constructor has ended.
+     * The session sends events from its start. The session has no leases before the constructor has
+     * ended.
      */
     private volatile boolean serving;
 

@@ -240,8 +240,8 @@ final class CopyOperations {
                 }
                 throw e;
             } finally {
-                // The mount may know the old chunks, even after an error. It must forget them
-                // before the size grows, or a parallel read sees zeros.
+                // The mount may know the old chunks, even after an error. The mount must forget
+                // them before the size grows, or a parallel read sees zeros.
                 data.replaced(to.inode, chunks.target, endChunk);
             }
             target.onCloned(attributes, FileSize.chunkEnd(endChunk - 1, chunkBytes));

@@ -67,8 +67,8 @@ public interface FileSystem {
     Created createUnnamed(Call call, InodeId parent, int mode, int flags);
 
     /**
-     * Fills {@code target} from its position. Returns the number of bytes. It is less than the room
-     * in {@code target} only at the end of the file.
+     * Fills {@code target} from its position. Returns the number of bytes. This number is less than
+     * the room in {@code target} only at the end of the file.
      *
      * @param intoPageCache whether the kernel puts the bytes into its cache, to show them again
      */

@@ -25,7 +25,7 @@ import org.keelfs.model.Name;
  * But to expire a name the kernel waits for the directory's lock. A call may have this lock and
  * wait for the server, which waits for the recall of the lease. So a recall only drops the
  * directory's attributes, which never waits. The kernel asks for them before it uses a path through
- * the directory. It gets the answer after all names have expired.
+ * the directory. The kernel gets the answer after all names have expired.
  */
 final class KernelNames {
     /** Names of all directories, some 100 bytes each. Further names are looked up each time. */
@@ -38,8 +38,8 @@ final class KernelNames {
     static final long QUIET_NS = 1_000_000_000L;
 
     /**
-     * The answer to a lookup may take this long to reach its program. It would make an expired name
-     * valid again.
+     * The answer to a lookup may take this long to reach its program. Such an answer would make an
+     * expired name valid again.
      */
     static final long ON_ITS_WAY_NS = 10_000_000;
 

@@ -85,8 +85,8 @@ final class KernelPages {
 
     /**
      * Whether no page was filled since the last write past the pages. An append then need not drop
-     * them again. It has the inode's lock in the kernel, so the kernel has dropped its pages for
-     * this append after that write had ended.
+     * them again. The append has the inode's lock in the kernel, so the kernel has dropped its
+     * pages for this append after that write had ended.
      */
     boolean areDroppedByAppend() {
         return fills.get() == fillsAtWrite;

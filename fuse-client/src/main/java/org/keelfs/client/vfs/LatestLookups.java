@@ -14,8 +14,8 @@ import org.keelfs.model.InodeId;
  * answer to its lookup after the name has expired ({@link KernelNames}). The kernel then uses the
  * name for the full time of that answer, although another mount may have removed or replaced the
  * file. After ESTALE the kernel looks up all names of the path again, and repeats the call
- * (fs/namei.c, retry_estale). It does so only once. So the second attempt must get the file that
- * its lookup has found, even if another mount has replaced the file meanwhile.
+ * (fs/namei.c, retry_estale). The kernel does so only once. So the second attempt must get the file
+ * that its lookup has found, even if another mount has replaced the file meanwhile.
  */
 final class LatestLookups {
     /** Threads with the same remainder share a place. At worst a call is repeated. */

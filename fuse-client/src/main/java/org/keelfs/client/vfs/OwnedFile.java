@@ -92,7 +92,7 @@ final class OwnedFile {
                         unsent.killSuidGid() || killSuidGid);
     }
 
-    /** The server has truncated or extended the file. It drops whole chunks only. */
+    /** The server has truncated or extended the file. The server drops whole chunks only. */
     void onResized(long newSize, long newMtimeNs, int chunkBytes) {
         if (newSize < size) {
             long chunks = FileSize.chunks(newSize, chunkBytes);
@@ -227,7 +227,10 @@ final class OwnedFile {
                 : seen;
     }
 
-    /** A write clears setuid. It clears setgid when the group may execute the file (write(2)). */
+    /**
+     * A write clears setuid. A write also clears setgid when the group may execute the file
+     * (write(2)).
+     */
     private static int withoutSuidGid(int mode) {
         int left = mode & ~SETUID;
         return (left & GROUP_EXECUTE) != 0 ? left & ~SETGID : left;

@@ -439,8 +439,8 @@ public final class Vfs implements FileSystem {
      * The kernel expected another end of the file for this append. So its size is wrong, and so are
      * its pages at the old and the new place. An invalidation also makes the kernel ignore the size
      * in a GETATTR answer that is on its way. A direct write is therefore answered after the
-     * invalidation. A buffered write keeps its page locked until its answer. It comes only from
-     * programs that set O_APPEND after open(2).
+     * invalidation. A buffered write keeps its page locked until its answer. A buffered append
+     * comes only from programs that set O_APPEND after open(2).
      */
     private void onMovedAppend(Call call, InodeId inode, long handle) {
         FileState state = states.ifPresent(in(inode));

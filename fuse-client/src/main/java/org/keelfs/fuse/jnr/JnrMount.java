@@ -20,7 +20,7 @@ import ru.serce.jnrfuse.FuseException;
 
 /**
  * A mount over jnr-fuse and libfuse 2, for systems without the kernel's own protocol. Used like
- * {@code KernelMount}. It works with paths and is slower. Thread-safe.
+ * {@code KernelMount}. This adapter works with paths and is slower. Thread-safe.
  *
  * <p>These things do not work: names that are not UTF-8 (EINVAL), rename flags, O_TMPFILE,
  * SEEK_HOLE and SEEK_DATA (files seem to have no holes), copy_file_range in the daemon, btime,

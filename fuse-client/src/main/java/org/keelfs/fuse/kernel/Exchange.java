@@ -15,9 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One request of the kernel, with the room for its reply. It belongs to the thread that serves the
- * request. A reader uses its exchange again for the next request. A request that moves to a virtual
- * thread gets a copy.
+ * One request of the kernel, with the room for its reply. An exchange belongs to the thread that
+ * serves the request. A reader uses its exchange again for the next request. A request that moves
+ * to a virtual thread gets a copy.
  */
 final class Exchange {
     /* A request starts at PAGE - 80. So the bytes of a WRITE, behind both headers, start on a page.

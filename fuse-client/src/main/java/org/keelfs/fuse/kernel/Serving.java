@@ -215,8 +215,8 @@ final class Serving {
     }
 
     /**
-     * A program may wait for a lock for ever. It holds no buffer meanwhile: otherwise the program
-     * that unlocks might find none.
+     * A program may wait for a lock for ever. Its request holds no buffer meanwhile: otherwise the
+     * program that unlocks might find none.
      */
     private void serveLockWait(Exchange x) {
         Requests.Ticket ticket = requests.enter(x);

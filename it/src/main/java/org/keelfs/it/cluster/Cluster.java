@@ -283,8 +283,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /**
-     * Runs {@code scripts/keelfs} while the caller continues. It ends with the cluster at the
-     * latest.
+     * Runs {@code scripts/keelfs} while the caller continues. The script ends with the cluster at
+     * the latest.
      */
     public Background background(String... arguments) {
         var command = new ArrayList<String>();

@@ -9,7 +9,7 @@ import org.keelfs.register.Membership;
 import org.keelfs.register.WholeChunk;
 
 /**
- * What the metadata server tells a client about the chunk.
+ * The metadata server's answer to a client about the chunk.
  *
  * @param refusal null where there is an answer
  * @param chunk null where there is none: zeros

@@ -38,7 +38,7 @@ final class SimLeases implements LeaseEffects {
     private long dueNs = Long.MAX_VALUE;
     private boolean draining;
 
-    /** What the leases need of the rest of the server. */
+    /** The services that the leases need from the rest of the server. */
     interface Port {
         /** Records that the session is over, then runs {@code done}. */
         void evict(SessionId session, Runnable done);

@@ -39,7 +39,7 @@ public class SimRules {
     /** A few rounds; longer than any deadline of the swarm. */
     protected static final long SEAL_TIMEOUT_NS = 400_000;
 
-    /** What the client's session object is made from. */
+    /** The parts of the client's session object. */
     public record SessionParts(
             ChunkGrant grant,
             CounterSource counters,

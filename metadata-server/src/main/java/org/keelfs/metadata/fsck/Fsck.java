@@ -21,8 +21,8 @@ import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 
 /**
  * Runs checks for administrators, and between them brings nodes up to date that come back. There is
- * one check at a time. It reads the tables on a thread of its own: the service goes on. Confined to
- * the service's executor.
+ * one check at a time. A check reads the tables on a thread of its own: the service goes on.
+ * Confined to the service's executor.
  */
 public final class Fsck {
     private final ExecutorService thread;

@@ -18,7 +18,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         DAMAGED("is damaged"),
         /** The node lives, and has not answered this question. */
         UNANSWERED("has not answered"),
-        /** The node sends no heartbeats. It may come back with all that it had. */
+        /** The node sends no heartbeats. The node may come back with all that it had. */
         SILENT("is silent"),
         /** An administrator has removed the node. */
         REMOVED("was removed");

@@ -13,7 +13,7 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
 
 /**
- * What is wrong with the replicas of a chunk.
+ * The fault of the replicas of a chunk.
  *
  * @param row the chunk as it was when its nodes were asked
  * @param replicas what all of its nodes have

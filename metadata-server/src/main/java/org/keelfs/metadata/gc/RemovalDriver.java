@@ -17,9 +17,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finishes the removals that truncations, deletions and ended sessions left. It does one step a
- * tick, so that other calls are not held up. The work is recorded in the tables: a restarted server
- * continues it. Confined to the service's executor.
+ * Finishes the removals that truncations, deletions and ended sessions left. The driver does one
+ * step a tick, so that other calls are not held up. The work is recorded in the tables: a restarted
+ * server continues it. Confined to the service's executor.
  */
 public final class RemovalDriver {
     private static final Logger LOG = LoggerFactory.getLogger(RemovalDriver.class);

@@ -31,7 +31,7 @@ public final class NodeAdmission {
 
     /** State of the process that registered last for a store. */
     public enum LastStart {
-        /** It is connected, and its last heartbeat is recent. */
+        /** The process is connected, and its last heartbeat is recent. */
         ANSWERS,
         /**
          * Its last heartbeat is recent, or this server has just started and it had no time to speak

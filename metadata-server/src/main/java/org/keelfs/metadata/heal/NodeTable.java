@@ -257,7 +257,7 @@ public final class NodeTable {
     /** The replicas of these nodes were compared from this time on. */
     public void onCompared(Set<NodeId> compared, long beganNs) {
         for (Node node : nodes.values()) {
-            // It may have been away again meanwhile.
+            // The node may have been away again meanwhile.
             if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
                 node.next = new Comparison(beganNs + COMPARE_NS, false);
             }

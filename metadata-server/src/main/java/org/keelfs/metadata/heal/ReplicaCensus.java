@@ -44,7 +44,7 @@ public final class ReplicaCensus {
     }
 
     /**
-     * What the cluster would lose without a node.
+     * The chunks that the cluster would lose without a node.
      *
      * @param held chunks that have a replica there
      * @param withoutMajority of these, the chunks that could not be used any more

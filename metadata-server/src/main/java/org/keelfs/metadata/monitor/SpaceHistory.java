@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.OptionalDouble;
 
 /**
- * Used and total space of all storage nodes, once an hour, in a file. It says when the cluster will
- * be full. Thread-safe.
+ * Used and total space of all storage nodes, once an hour, in a file. The history says when the
+ * cluster will be full. Thread-safe.
  */
 final class SpaceHistory {
     private static final long INTERVAL_S = 3_600;

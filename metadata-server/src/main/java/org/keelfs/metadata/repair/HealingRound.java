@@ -96,7 +96,7 @@ final class HealingRound {
         needs = what;
     }
 
-    /** What is missing; empty: nothing. */
+    /** The help that healing needs from an administrator, or an empty text. */
     String needs() {
         return needs;
     }

@@ -10,7 +10,8 @@ package org.keelfs.metadata.store;
  */
 public record StoreBudget(long blockCacheBytes, long memtableBytes, long walBytes) {
     /**
-     * For a server with less than 250 MiB when idle. It holds the hot rows of about 200,000 inodes.
+     * For a server with less than 250 MiB when idle. This budget holds the hot rows of about
+     * 200,000 inodes.
      */
     public static final StoreBudget SMALL = new StoreBudget(32L << 20, 24L << 20, 128L << 20);
 }

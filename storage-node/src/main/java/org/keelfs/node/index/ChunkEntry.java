@@ -42,7 +42,7 @@ final class ChunkEntry {
     /** Whether the entry changed since it was last written to the table on disk. */
     boolean dirty;
 
-    /** Whether a checkpoint is writing the entry. It must not be evicted then. */
+    /** Whether a checkpoint is writing the entry. The entry must not be evicted then. */
     boolean flushing;
 
     /** Bytes that the stripe counts for this entry. */

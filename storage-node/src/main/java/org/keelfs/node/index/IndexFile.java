@@ -22,9 +22,9 @@ import org.rocksdb.WriteOptions;
 
 /**
  * The table on disk: {@link ChunkEntry} by chunk number, and the position at which the log
- * continues it. It has no write-ahead log, because the sector log serves as one. Memory tables
- * reach the disk in the order of writing. The checkpoint is written last, so it never stands there
- * without its entries. Any thread.
+ * continues it. The table has no write-ahead log, because the sector log serves as one. Memory
+ * tables reach the disk in the order of writing. The checkpoint is written last, so it never stands
+ * there without its entries. Any thread.
  */
 final class IndexFile implements AutoCloseable {
     /** Changes between two flushes: some thousand entries. */

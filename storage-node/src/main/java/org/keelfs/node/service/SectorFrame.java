@@ -20,10 +20,10 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 
 /**
- * One frame of operations on its way through the node. It collects the answers of the register
- * machine and the highest log position that they need, and answers all operations together.
- * Confined to the event loop until it waits for the log, then to the thread that completes it.
- * Tokens are indexes of operations.
+ * One frame of operations on its way through the node. The frame collects the answers of the
+ * register machine and the highest log position that they need, and answers all operations
+ * together. Confined to the event loop until it waits for the log, then to the thread that
+ * completes it. Tokens are indexes of operations.
  */
 final class SectorFrame implements ReplicaEffects<Integer> {
     private final RpcRequest request;

@@ -20,9 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Frees space of the log. It deletes segments without live sectors, copies the live sectors of
- * sparse segments to the end of the log, and punches large dead ranges out of the others. A copied
- * sector keeps its timestamp: only its place changes, never the version that counts.
+ * Frees space of the log. The compactor deletes segments without live sectors, copies the live
+ * sectors of sparse segments to the end of the log, and punches large dead ranges out of the
+ * others. A copied sector keeps its timestamp: only its place changes, never the version that
+ * counts.
  *
  * <p>Confined to the maintenance thread.
  */

@@ -42,7 +42,7 @@ public final class GroupCommit implements AutoCloseable {
      */
     private static final long MARK_DELAY_NS = 5_000_000;
 
-    /** Longest batch that a caller commits itself. It may be an event loop. */
+    /** Longest batch that a caller commits itself. The caller may be an event loop. */
     private static final int OWN_BYTES_MAX = 64 << 10;
 
     private final SegmentLog log;
@@ -308,7 +308,7 @@ public final class GroupCommit implements AutoCloseable {
         if (last || !isMark(batch)) {
             commit(batch);
         } else {
-            // No caller waits for a mark. It becomes durable with the next record.
+            // No caller waits for a mark. The mark becomes durable with the next record.
             log.writeOnly(batch.getFirst(), durable);
             giveBack(batch);
             // A mark is not followed by another mark: an idle log stays as it is.

@@ -5,7 +5,7 @@ import java.util.function.LongConsumer;
 import org.keelfs.register.ValueRun;
 
 /**
- * What the store needs from its index, which knows the places of each chunk's sectors. Records are
+ * The index as the store sees it. The index knows the places of each chunk's sectors. Records are
  * applied in log order for each chunk. The index knows the last record that it has of each chunk,
  * and skips older ones.
  */

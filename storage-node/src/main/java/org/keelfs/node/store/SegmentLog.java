@@ -10,7 +10,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 
 /**
- * The files of the log. It gives each record its place, writes batches of records and finds
+ * The files of the log. This class gives each record its place, writes batches of records and finds
  * segments. The locks of {@link GroupCommit} guard {@link #place} and writing. Any thread may find
  * segments.
  */

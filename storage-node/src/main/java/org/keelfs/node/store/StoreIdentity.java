@@ -10,8 +10,9 @@ import java.util.zip.CRC32C;
 import org.keelfs.wire.MessageLimits;
 
 /**
- * The identity of a store (R12). It tells the metadata server whether a store was wiped, exchanged,
- * copied or restored since the last contact. Stored in one small file that is replaced atomically:
+ * The identity of a store (R12). The identity tells the metadata server whether a store was wiped,
+ * exchanged, copied or restored since the last contact. Stored in one small file that is replaced
+ * atomically:
  *
  * <pre>
  * offset size
