@@ -1,7 +1,6 @@
 package org.keelfs.client.data;
 
-import com.github.benmanes.caffeine.cache.Cache;
-import com.github.benmanes.caffeine.cache.Caffeine;
+import java.util.LinkedHashMap;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.crypto.ChunkKey;
 import org.keelfs.crypto.MasterKey;
@@ -13,8 +12,9 @@ final class ChunkKeys {
     private static final int KEYS_MAX = 16_384;
 
     private final MasterKey master;
-    private final Cache<ChunkId, ChunkKey> keys =
-            Caffeine.newBuilder().maximumSize(KEYS_MAX).executor(Runnable::run).build();
+
+    /** The least recently used key comes first. Guarded by this. */
+    private final LinkedHashMap<ChunkId, ChunkKey> keys = new LinkedHashMap<>(16, 0.75f, true);
 
     ChunkKeys(MasterKey master) {
         this.master = master;
@@ -26,7 +26,11 @@ final class ChunkKeys {
     }
 
     /** The key of a chunk. EIO when it belongs to another volume. */
-    ChunkKey of(OpenChunk chunk) {
-        return keys.get(chunk.id(), _ -> master.unwrap(chunk.wrappedKey()));
+    synchronized ChunkKey of(OpenChunk chunk) {
+        ChunkKey key = keys.computeIfAbsent(chunk.id(), _ -> master.unwrap(chunk.wrappedKey()));
+        if (keys.size() > KEYS_MAX) {
+            keys.pollFirstEntry();
+        }
+        return key;
     }
 }
