@@ -388,7 +388,8 @@ final class LeaseQueues {
         }
         LeaseRequest head = inode.queue.firstEntry().getValue();
         var need = new LeaseNeed(inode.id.inode(), head.kindFor(inode.id.inode()));
-        if (recallFor(head.session, need, nowNs, out) && !need.kind().isCommand()) {
+        boolean usesFile = !need.kind().isCommand() || need.kind() == LeaseNeed.Kind.ALONE;
+        if (recallFor(head.session, need, nowNs, out) && usesFile) {
             contention.onHandOver(need.inode(), nowNs);
         }
     }

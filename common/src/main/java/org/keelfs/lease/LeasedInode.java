@@ -61,6 +61,7 @@ final class LeasedInode {
             case READ, UNSEEN -> true;
             case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
             case CLEAR -> own.mode == LeaseMode.WRITE;
+            case ALONE -> false;
         };
     }
 

@@ -195,7 +195,8 @@ public record CreateCommand(
                 acls.xattrBits,
                 acls.xattrBytes,
                 type == FileType.SYMLINK ? target : InodeRow.NO_TARGET,
-                unnamed);
+                unnamed,
+                QueuedAppends.NONE);
     }
 
     /** vfs_prepare_mode of fs/namei.c, without the umask. */

@@ -19,6 +19,7 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
+    QueuedAppends appends;
 
     private InodeEdit(InodeRow row) {
         before = row;
@@ -29,6 +30,7 @@ public final class InodeEdit {
         xattrBits = row.xattrBits();
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
+        appends = row.appends();
     }
 
     /** Starts from this row. */
@@ -110,6 +112,7 @@ public final class InodeEdit {
                 xattrBits,
                 xattrBytes,
                 before.target(),
-                linkable);
+                linkable,
+                appends);
     }
 }

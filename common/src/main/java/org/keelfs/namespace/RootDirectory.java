@@ -40,7 +40,8 @@ public final class RootDirectory {
                         0,
                         0,
                         InodeRow.NO_TARGET,
-                        false);
+                        false,
+                        QueuedAppends.NONE);
         tables.putInode(row);
         tables.addTo(Counter.LIVE_INODES, 1);
         return row;

@@ -201,6 +201,8 @@ public record SetAttributesCommand(
     private void resize(
             NamespaceTables tables, InodeEdit edit, InodeRow row, long newSize, long nowNs) {
         edit.contentChanged(nowNs);
+        // The mount has stored the queued appends, unless they are behind the new end.
+        edit.appends = QueuedAppends.NONE;
         long sectors = row.attributes().allocatedSectors();
         if (newSize < row.attributes().size() || row.trimBound() > newSize) {
             int chunkBytes = Chunks.chunkBytes(tables, row);

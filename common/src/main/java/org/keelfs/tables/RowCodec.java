@@ -18,6 +18,7 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
@@ -67,6 +68,7 @@ final class RowCodec {
                 .number(row.xattrBytes())
                 .bytes(row.target())
                 .flag(row.linkable())
+                .bytes(row.appends().encoded())
                 .done();
     }
 
@@ -99,7 +101,8 @@ final class RowCodec {
                 in.integer(),
                 in.integer(),
                 in.bytes(),
-                in.flag());
+                in.flag(),
+                in.hasMore() ? QueuedAppends.decode(in.bytes()) : QueuedAppends.NONE);
     }
 
     private static FileType type(int direntType) {

@@ -227,7 +227,7 @@ public final class RunningServer implements AutoCloseable {
                         layouts,
                         issuer,
                         incarnation),
-                new ReadService(log, leases, neighbours),
+                new ReadService(log, sessions, leases, neighbours),
                 submits,
                 new ClusterService(
                         log,

@@ -183,7 +183,7 @@ public final class LeaseReturns {
     private boolean onReturned(
             InodeId inode, LeaseEntry entry, ReturnLeaseRequest request, ReturnLeaseReply reply) {
         LeaseGrant left = reply.getLease();
-        if (WireModes.fromWire(left.getMode()) == LeaseMode.WRITE) {
+        if (!WireModes.fromWire(request.getKeep()).covers(WireModes.fromWire(left.getMode()))) {
             // The return was sent twice, and a grant in between was lost. The mount goes on with
             // the mode of its request, as the kernel still has those pages.
             left = left.toBuilder().setMode(request.getKeep()).build();

@@ -179,6 +179,7 @@ public final class ClientStack implements AutoCloseable {
                         names,
                         cache,
                         data,
+                        master,
                         Clock.SYSTEM,
                         config.accessRule(),
                         notifier,

@@ -1,5 +1,6 @@
 package org.keelfs.client.vfs;
 
+import com.google.protobuf.ByteString;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -321,6 +322,7 @@ final class DirectoryOperations {
         if (e.hasAttributes() && e.hasLease()) {
             reader.learn(
                     e.getLease(),
+                    ByteString.EMPTY,
                     () ->
                             InodeReader.decode(
                                     e.getAttributes(),

@@ -118,12 +118,12 @@ final class FileStates {
     }
 
     /** The WRITE lease was granted, with these attributes. Never waits. */
-    void onWriteGranted(Attributes attributes, long trimBound) {
+    void onWriteGranted(Attributes attributes, long trimBound, boolean takesAppends) {
         states.compute(
                 attributes.inode(),
                 (id, known) -> {
                     FileState state = known == null ? made(id) : known;
-                    state.onWriteGranted(attributes, trimBound);
+                    state.onWriteGranted(new OwnedFile(attributes, trimBound, false, takesAppends));
                     return state;
                 });
     }

@@ -16,6 +16,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.crypto.MasterKey;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -58,6 +59,7 @@ public final class Vfs implements FileSystem {
     private final XattrOperations xattrs;
     private final LockOperations locks;
     private final WriteBacks sizes;
+    private final ServerAppends appends;
     private final AccessTimes accessTimes;
     private final Recalls recalls;
     private final LeaseReturns leaseReturns;
@@ -76,6 +78,7 @@ public final class Vfs implements FileSystem {
             NamespaceWriter writer,
             MetadataCache cache,
             FileData data,
+            MasterKey master,
             Clock clock,
             AccessRule accessRule,
             Executor notifier,
@@ -95,10 +98,21 @@ public final class Vfs implements FileSystem {
         var pins = new Pins(leases, writer, cache, data, states);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
+        this.locks = new LockOperations(fileLocks, writer);
+        this.appends = new ServerAppends(leases, writer, data, states, reader, sizes, master);
         this.attributes =
                 new AttributeOperations(
-                        leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
-        this.locks = new LockOperations(fileLocks, writer);
+                        leases,
+                        writer,
+                        cache,
+                        data,
+                        states,
+                        clock,
+                        reader,
+                        sizes,
+                        chunkBytes,
+                        appends);
+
         this.directories =
                 new DirectoryOperations(leases, cache, states, meta, handles, kernelNames, reader);
         this.kept = new KeptFiles(states, pins);
@@ -120,10 +134,14 @@ public final class Vfs implements FileSystem {
                         kept);
         this.files =
                 new FileOperations(
-                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
-        this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
+                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks,
+                        appends);
+        this.space =
+                new SpaceOperations(
+                        data, states, clock, meta, kernel, reader, files, sizes, appends);
         this.copies =
-                new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
+                new CopyOperations(
+                        writer, cache, data, states, reader, files, sizes, chunkBytes, appends);
         this.adoption = new Adoption(leases, writer, directories);
         this.names =
                 new NamespaceOperations(
@@ -171,11 +189,12 @@ public final class Vfs implements FileSystem {
         } catch (FsException e) {
             LOG.debug("Sizes wait for the metadata server: {}", e.getMessage());
         }
+        appends.storeIdle();
     }
 
     /** Saves all changes when the mount ends. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, cache, data, states, sizes, kernel);
+        return new FinalFlush(writer, cache, data, states, sizes, appends, kernel);
     }
 
     /**
@@ -483,6 +502,7 @@ public final class Vfs implements FileSystem {
     @Override
     public void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits) {
+        handles.onLock(handle);
         locks.set(call, in(inode), handle, lockOwner, lock, waits);
     }
 

@@ -12,6 +12,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.crypto.MasterKey;
 import org.keelfs.model.Caller;
 import org.keelfs.rpc.RpcCaller;
 
@@ -40,6 +41,7 @@ final class OneMount implements AutoCloseable {
                                 session, leases, cache, Clock.SYSTEM, false, TIMEOUT_MS),
                         cache,
                         data,
+                        MasterKey.random(),
                         Clock.SYSTEM,
                         AccessRule.ALL,
                         server.threads,

@@ -1,0 +1,35 @@
+package org.keelfs.namespace;
+
+import java.util.function.Consumer;
+import org.keelfs.model.InodeId;
+
+/**
+ * The holder of WRITE has stored the {@link QueuedAppends} of a file at a majority of its replicas.
+ * The queue becomes empty.
+ *
+ * @param inode the file
+ * @param end {@link QueuedAppends#end} of the stored appends. A queue with another end stays: the
+ *     mount has lost its lease, and more appends have come
+ */
+public record AppendsStoredCommand(InodeId inode, long end) implements NamespaceCommand<InodeRow> {
+
+    @Override
+    public InodeRow check(NamespaceTables tables, Origin origin) {
+        return NamespaceReads.inode(tables, origin.volume(), inode);
+    }
+
+    /** The version grows: a mount may have cached what the nodes had below the queue. */
+    @Override
+    public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
+        InodeEdit edit = InodeEdit.of(row);
+        if (row.appends().end() == end) {
+            edit.appends = QueuedAppends.NONE;
+        }
+        return CommandOutcome.ofInode(edit.put(tables));
+    }
+
+    @Override
+    public void forEachTouched(NamespaceTables tables, Consumer<InodeId> action) {
+        action.accept(inode);
+    }
+}

@@ -1,0 +1,46 @@
+package org.keelfs.client.vfs;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides for one file whether an append without the WRITE lease goes to the metadata server, or
+ * gets the lease. A <em>turn</em> is the time under one WRITE lease. A wrong guess costs speed
+ * only. Pure; guarded by itself.
+ */
+final class AppendTurns {
+    /** A move of the lease costs about as much as this many appends at the server. */
+    static final int APPENDS_MIN = 8;
+
+    /** The mount then takes a turn again: the other writers may be gone, or this one got busy. */
+    static final long AT_SERVER_NS = 1_000_000_000L;
+
+    private @Nullable OwnedFile turn;
+    private int appends;
+    private long lastNs;
+    private boolean turnBeforeWasShort;
+
+    /** A program has appended under this lease. */
+    synchronized void onAppend(OwnedFile lease, long nowNs) {
+        if (!lease.equals(turn)) {
+            turnBeforeWasShort = isShort();
+            turn = lease;
+            appends = 0;
+        }
+        appends = Math.min(appends + 1, APPENDS_MIN);
+        lastNs = nowNs;
+    }
+
+    /** fsync(2) needs the lease in any case. So this turn was worth its move. */
+    synchronized void onSync() {
+        appends = APPENDS_MIN;
+    }
+
+    /** Whether the last two turns were short, and the last one has just ended. */
+    synchronized boolean prefersServer(long nowNs) {
+        return turnBeforeWasShort && isShort() && nowNs - lastNs < AT_SERVER_NS;
+    }
+
+    private boolean isShort() {
+        return turn != null && turn.takesAppends && appends < APPENDS_MIN;
+    }
+}

@@ -1,0 +1,40 @@
+package org.keelfs.client.vfs;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.MetadataProto.Attr;
+
+final class AppendTurnsTest {
+    private final AppendTurns turns = new AppendTurns();
+
+    /** Returns whether the next append without the lease goes to the server. */
+    private boolean turn(int appends, boolean serverTakesThem) {
+        var file = AttributesCodec.decode(Attr.newBuilder().setInode(2).setMode(0100644).build());
+        var lease = new OwnedFile(file, 0, false, serverTakesThem);
+        for (int i = 0; i < appends; i++) {
+            turns.onAppend(lease, 0);
+        }
+        return turns.prefersServer(0);
+    }
+
+    @Test
+    void twoShortTurnsInARowSendAppendsToTheServerForAWhile() {
+        assertFalse(turn(1, true));
+        assertTrue(turn(1, true));
+        assertFalse(turns.prefersServer(AppendTurns.AT_SERVER_NS));
+        assertTrue(turn(1, true));
+    }
+
+    @Test
+    void aBusyWriterAWriterThatSyncsAndAnOlderServerKeepTheLease() {
+        assertFalse(turn(1, true));
+        assertFalse(turn(AppendTurns.APPENDS_MIN, true));
+        assertFalse(turn(1, true));
+        turns.onSync();
+        assertFalse(turn(1, true));
+        assertFalse(turn(1, false));
+    }
+}

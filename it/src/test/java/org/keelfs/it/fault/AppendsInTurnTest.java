@@ -1,0 +1,227 @@
+package org.keelfs.it.fault;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.StoreDamage;
+
+/** Two mounts append to one log in turn, so the metadata server queues most of the lines. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class AppendsInTurnTest {
+    private static final Duration SHELL = Duration.ofSeconds(60);
+
+    /** The first six or so move the lease. */
+    private static final int LINES = 20;
+
+    private static final String SECRET = "a secret line";
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private Cluster cluster;
+
+    @BeforeAll
+    void start() {
+        cluster = Cluster.builder().mounts(2).start(directory.resolve("run"));
+    }
+
+    /** A log that is open at both mounts, and the text that it must have. */
+    private final class Log implements AutoCloseable {
+        final String name;
+        final List<FileChannel> handles;
+        String text = "";
+
+        Log(String name) throws IOException {
+            this.name = name;
+            handles = List.of(open(1), open(2));
+        }
+
+        private FileChannel open(int mount) throws IOException {
+            return FileChannel.open(at(mount), CREATE, APPEND);
+        }
+
+        Path at(int mount) {
+            return cluster.mount(mount).resolve(name);
+        }
+
+        void append(int lines) throws IOException {
+            for (int i = 0; i < lines; i++) {
+                String line = SECRET + " at " + text.length() + "\n";
+                assertEquals(line.length(), handles.get(i % 2).write(US_ASCII.encode(line)));
+                text += line;
+            }
+        }
+
+        void check(String after) throws IOException {
+            for (int mount : List.of(1, 2)) {
+                assertEquals(text, Files.readString(at(mount), US_ASCII), after);
+            }
+        }
+
+        @Override
+        public void close() throws IOException {
+            for (FileChannel handle : handles) {
+                handle.close();
+            }
+        }
+    }
+
+    private double forcedWrites() {
+        return Stream.of("node1", "node2", "node3")
+                .mapToDouble(n -> StoreDamage.metric(cluster, n, "keelfs_store_sync_seconds_count"))
+                .sum();
+    }
+
+    /** With a move of the lease, each line takes four calls and three forced writes. */
+    @Test
+    void aLineTakesOneCallAndNoNode() throws IOException {
+        try (var log = new Log("counted")) {
+            String calls = "keelfs_rpc_calls_total";
+            double callsBefore = StoreDamage.metric(cluster, "mount2", calls);
+            double forcedBefore = forcedWrites();
+            int lines = 2_000;
+            log.append(lines);
+            double each = (StoreDamage.metric(cluster, "mount2", calls) - callsBefore) * 2 / lines;
+            double forced = (forcedWrites() - forcedBefore) / lines;
+            assertTrue(each < 1.5, each + " calls for each line");
+            assertTrue(forced < 0.3, forced + " forced writes for each line");
+            log.check("appends");
+        }
+    }
+
+    /**
+     * @param command changes the file $f
+     * @param effect of the command on the text
+     */
+    private void change(Log log, String command, UnaryOperator<String> effect) throws IOException {
+        log.append(LINES);
+        cluster.shell("f='%s'; %s".formatted(log.at(2), command), SHELL).orThrow();
+        log.text = effect.apply(log.text);
+        log.check(command);
+    }
+
+    private static String cut(String text, int bytes) {
+        return text.substring(0, text.length() - bytes);
+    }
+
+    @Test
+    void otherCallsSeeTheQueuedLines() throws IOException {
+        try (var log = new Log("changed")) {
+            String end = "$(( $(stat -c %s $f) - 4 ))";
+            change(log, "true", text -> text);
+            change(log, "echo more >> $f", text -> text + "more\n");
+            change(
+                    log,
+                    "printf XY | dd of=$f bs=1 seek=%s conv=notrunc status=none".formatted(end),
+                    text -> cut(text, 4) + "XY" + text.substring(text.length() - 2));
+            change(log, "fallocate -p -o %s -l 4 $f".formatted(end), t -> cut(t, 4) + "\0\0\0\0");
+            change(log, "truncate -s -3 $f", text -> cut(text, 3));
+            change(log, "truncate -s +3 $f", text -> text + "\0\0\0");
+            change(log, "chmod 600 $f; cp $f $f.copy; cat $f.copy > $f", text -> text);
+            change(log, "truncate -s 5 $f; truncate -s 9000 $f", this::firstFiveOf9000);
+            change(log, ": > $f; truncate -s 9000 $f", _ -> "\0".repeat(9000));
+        }
+    }
+
+    private String firstFiveOf9000(String text) {
+        return text.substring(0, 5) + "\0".repeat(8995);
+    }
+
+    @Test
+    void aMappingShowsTheQueuedLines() throws IOException {
+        try (var log = new Log("mapped");
+                var reader = FileChannel.open(log.at(1), READ, WRITE)) {
+            log.append(LINES);
+            ByteBuffer pages = reader.map(FileChannel.MapMode.READ_ONLY, 0, reader.size());
+            assertEquals(log.text, US_ASCII.decode(pages).toString());
+        }
+    }
+
+    /** The nodes have no queued line before the fsync, so they must get a write. */
+    @Test
+    void fsyncAndTimeBringTheLinesToTheNodes() throws IOException {
+        try (var log = new Log("synced")) {
+            log.append(LINES);
+            double before = forcedWrites();
+            log.handles.getLast().force(false);
+            assertTrue(forcedWrites() >= before + 2, "a majority has the last line");
+            log.append(LINES);
+            double unsynced = forcedWrites();
+            Cluster.await(SHELL, "the last lines", () -> forcedWrites() >= unsynced + 2);
+            log.check("a pause");
+        }
+    }
+
+    @Test
+    void aRestartOfTheServerNeitherLosesNorRepeatsALine() throws IOException {
+        try (var log = new Log("restarted")) {
+            log.append(LINES);
+            var restart =
+                    CompletableFuture.runAsync(
+                            () -> {
+                                cluster.kill9("metadata1");
+                                cluster.up();
+                            });
+            while (!restart.isDone()) {
+                log.append(LINES);
+            }
+            restart.join();
+            log.append(LINES);
+            log.check("a restart");
+        }
+        String search = "grep -r -l -F '%s' '%s'".formatted(SECRET, cluster.data("metadata1"));
+        assertEquals("", cluster.shell(search + " || true", SHELL).orThrow());
+    }
+
+    /** The other mount has seen all lines but the last one, so no crash may take them back. */
+    @Test
+    void queuedLinesOutliveTheirMounts() throws IOException {
+        var log = new Log("left");
+        log.append(LINES);
+        String seen = log.text;
+        log.append(1);
+        cluster.kill9("mount1");
+        cluster.kill9("mount2");
+        for (FileChannel handle : log.handles) {
+            try {
+                handle.close();
+            } catch (IOException _) {
+                assertFalse(handle.isOpen()); // ENOTCONN: its mount is dead.
+            }
+        }
+        cluster.up();
+        String left = Files.readString(log.at(1), US_ASCII);
+        log.text = left.equals(seen) ? seen : log.text;
+        log.check("a crash of both mounts");
+        Files.writeString(log.at(2), "next\n", APPEND);
+        log.text += "next\n";
+        log.check("the next append");
+    }
+}
