@@ -8,10 +8,12 @@ import org.keelfs.model.InodeId;
  * The queue becomes empty.
  *
  * @param inode the file
- * @param end {@link QueuedAppends#end} of the stored appends. A queue with another end stays: the
- *     mount has lost its lease, and more appends have come
+ * @param start {@link QueuedAppends#start} of the stored appends
+ * @param end their {@link QueuedAppends#end}. A queue with more appends stays: the mount has lost
+ *     its lease. A shorter queue has lost its last append in a power cut, and goes too
  */
-public record AppendsStoredCommand(InodeId inode, long end) implements NamespaceCommand<InodeRow> {
+public record AppendsStoredCommand(InodeId inode, long start, long end)
+        implements NamespaceCommand<InodeRow> {
 
     @Override
     public InodeRow check(NamespaceTables tables, Origin origin) {
@@ -22,7 +24,7 @@ public record AppendsStoredCommand(InodeId inode, long end) implements Namespace
     @Override
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         InodeEdit edit = InodeEdit.of(row);
-        if (row.appends().end() == end) {
+        if (row.appends().start() == start && row.appends().end() <= end) {
             edit.appends = QueuedAppends.NONE;
         }
         return CommandOutcome.ofInode(edit.put(tables));

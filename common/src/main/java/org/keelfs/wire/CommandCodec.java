@@ -189,6 +189,7 @@ public final class CommandCodec {
     private static AppendsStoredCommandValue encode(AppendsStoredCommand c) {
         return AppendsStoredCommandValue.newBuilder()
                 .setInode(c.inode().value())
+                .setStart(c.start())
                 .setEnd(c.end())
                 .build();
     }
@@ -229,7 +230,7 @@ public final class CommandCodec {
             }
             case APPENDS_STORED -> {
                 AppendsStoredCommandValue v = in.getAppendsStored();
-                yield new AppendsStoredCommand(new InodeId(v.getInode()), v.getEnd());
+                yield new AppendsStoredCommand(new InodeId(v.getInode()), v.getStart(), v.getEnd());
             }
             case PIN ->
                     new PinCommand(new InodeId(in.getPin().getInode()), in.getPin().getPinned());

@@ -431,6 +431,12 @@ final class SubmitService {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
         boolean made = command.getCreate().getInode() != 0 && !batch.request.getSentAgain();
+        // A repeated command gets its recorded answer. Other mounts may have changed the file
+        // since.
+        InodeRow row = made ? null : log.read(tables -> tables.inode(id));
+        if (row != null && row.attributes().version() != result.getInode().getVersion()) {
+            return result;
+        }
         LeaseState lease =
                 made
                         ? leases.grantMade(session, id)

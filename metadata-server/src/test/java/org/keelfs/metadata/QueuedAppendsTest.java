@@ -74,7 +74,7 @@ class QueuedAppendsTest {
 
     private Command.Builder stored(long end) {
         var command = Command.newBuilder();
-        command.getAppendsStoredBuilder().setInode(file).setEnd(end);
+        command.getAppendsStoredBuilder().setInode(file).setStart(100).setEnd(end);
         return command;
     }
 
@@ -114,10 +114,31 @@ class QueuedAppendsTest {
     void onlyTheAppendsThatWereStoredLeaveTheQueue() {
         var _ = a.submit(append("one"), append("two"), stored(103));
         assertEquals(List.of("one", "two"), queued());
-        var _ = a.submit(stored(106));
+        var _ = a.submit(stored(109));
         assertEquals(List.of(), queued());
         var _ = a.submit(append("cut"), TestServer.truncateCommand(file));
         assertEquals(List.of(), queued());
+    }
+
+    @Test
+    void aNewSizeDropsNoQueuedBytesBelowIt() {
+        var resize = Command.newBuilder();
+        resize.getSetAttributesBuilder().setInode(file).setSize(101);
+        assertEquals(List.of(0, Errno.EIO.number()), errnos(append("one"), resize));
+        assertEquals(List.of("one"), queued());
+    }
+
+    /** With the recorded attributes its mount would append at offset 0. */
+    @Test
+    void aRepeatedCreateGetsNoLeaseOnAFileThatHasChanged() {
+        var create = a.batch(TestServer.createCommand(a.root, "new"));
+        CommandResult made = a.ask(RpcMethod.SUBMIT, create, SubmitReply.parser()).getResults(0);
+        file = made.getInode().getInode();
+        leave(a, made.getLease());
+        var written = Command.newBuilder();
+        written.getWriteBackBuilder().setInode(file).setSize(100);
+        var _ = b.submit(written);
+        assertFalse(a.ask(RpcMethod.SUBMIT, create, SubmitReply.parser()).getResults(0).hasLease());
     }
 
     @Test

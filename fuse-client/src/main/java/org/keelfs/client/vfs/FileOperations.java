@@ -114,8 +114,11 @@ final class FileOperations {
         OwnedFile file = state == null ? null : state.ownedOrNull();
         for (; ; target.position(start)) {
             int shrinks = file == null ? 0 : file.shrinks();
+            QueuedAppends queue = appends.queued(inode);
             int count = readUpToSize(call, inode, offset, target);
-            if (file == null || file.shrinks() == shrinks) {
+            // A writer may have stored the queue meanwhile, and overwritten its bytes.
+            if ((file == null || file.shrinks() == shrinks)
+                    && queue.equals(appends.queued(inode))) {
                 return count;
             }
         }

@@ -139,7 +139,9 @@ final class ServerAppends {
         // The server has the only copy, also of other mounts' bytes, until this flush has ended.
         data.flush(inode);
         state.checkStillOwned(file, data);
-        var stored = writer.issue(Caller.ROOT, new AppendsStoredCommand(inode, queue.end()));
+        var stored =
+                writer.issue(
+                        Caller.ROOT, new AppendsStoredCommand(inode, queue.start(), queue.end()));
         if (writer.tryLocal(stored) == null) {
             try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
                 var _ = writer.submitOne(stored);
@@ -149,6 +151,14 @@ final class ServerAppends {
         sent.remove(inode);
         data.tellAllocatedDelta(inode, file::addAllocated);
         writeBacks.note(inode);
+    }
+
+    /**
+     * The session is gone. If the server has lost power too, the last appends are lost: the mount
+     * cannot send them again. So fsync(2) reports an error. Never waits.
+     */
+    void onSessionLost() {
+        sent.keySet().forEach(states::onLost);
     }
 
     /** Makes sure that the nodes have the appends of this mount. Waits for the WRITE lease. */

@@ -118,20 +118,7 @@ public final class Vfs implements FileSystem {
         this.kept = new KeptFiles(states, pins);
         this.ahead =
                 new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
-        this.opens =
-                new OpenOperations(
-                        leases,
-                        cache,
-                        data,
-                        states,
-                        pins,
-                        handles,
-                        reader,
-                        attributes,
-                        accessTimes,
-                        ahead,
-                        latestLookups,
-                        kept);
+        this.opens = newOpenOperations(pins);
         this.files =
                 new FileOperations(
                         writer, cache, data, states, clock, handles, kernel, reader, sizes, locks,
@@ -143,18 +130,7 @@ public final class Vfs implements FileSystem {
                 new CopyOperations(
                         writer, cache, data, states, reader, files, sizes, chunkBytes, appends);
         this.adoption = new Adoption(leases, writer, directories);
-        this.names =
-                new NamespaceOperations(
-                        leases,
-                        writer,
-                        cache,
-                        states,
-                        meta,
-                        kernelNames,
-                        reader,
-                        ahead,
-                        opens,
-                        adoption);
+        this.names = newNamespaceOperations(meta);
         this.removals =
                 new NameRemovals(
                         leases, writer, cache, data, states, pins, names, sizes, adoption, kept,
@@ -165,6 +141,27 @@ public final class Vfs implements FileSystem {
         this.sender =
                 new CommandSender(
                         session, writer, leases, leaseReturns, cache, data::flush, states::onLost);
+    }
+
+    private OpenOperations newOpenOperations(Pins pins) {
+        return new OpenOperations(
+                leases,
+                cache,
+                data,
+                states,
+                pins,
+                handles,
+                reader,
+                attributes,
+                accessTimes,
+                ahead,
+                latestLookups,
+                kept);
+    }
+
+    private NamespaceOperations newNamespaceOperations(NamespaceClient meta) {
+        return new NamespaceOperations(
+                leases, writer, cache, states, meta, kernelNames, reader, ahead, opens, adoption);
     }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
@@ -204,6 +201,7 @@ public final class Vfs implements FileSystem {
     public void onSessionLost() {
         List<InodeId> held = leases.onSessionLost();
         writer.onSessionLost().forEach(states::onLost);
+        appends.onSessionLost();
         for (InodeId inode : held) {
             recalls.onLost(inode);
             notifier.execute(() -> kernel.invalidateData(inode, 0, 0));

@@ -20,6 +20,7 @@ import org.keelfs.rpc.RpcCaller;
 final class OneMount implements AutoCloseable {
     static final Call CALL = new Call(Caller.ROOT, 1, 0, true);
     static final long TIMEOUT_MS = 10_000;
+    static final MasterKey MASTER = MasterKey.random();
 
     private final TestSession server;
     final MetadataSession session;
@@ -41,7 +42,7 @@ final class OneMount implements AutoCloseable {
                                 session, leases, cache, Clock.SYSTEM, false, TIMEOUT_MS),
                         cache,
                         data,
-                        MasterKey.random(),
+                        MASTER,
                         Clock.SYSTEM,
                         AccessRule.ALL,
                         server.threads,

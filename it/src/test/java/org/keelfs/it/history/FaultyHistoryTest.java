@@ -57,26 +57,38 @@ final class FaultyHistoryTest {
 
     @Test
     void onlyASuffixOfWhatAMountHadNotSyncedIsLost() throws InterruptedException {
-        try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve("faulty"))) {
-            run.makeObjects("faulty");
-            run.start("faulty", PROGRAMS_PER_MOUNT, SEED, Long.MAX_VALUE, SECONDS, "tl");
+        List<CallLog> logs = history("faulty", "tl", SECONDS);
+        long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
+        assertTrue(locked > SECONDS, locked + " locks");
+    }
+
+    /** The metadata server queues many of these appends. */
+    @Test
+    void noAppendIsLostOrRepeated() throws InterruptedException {
+        var _ = history("appends", "a", SECONDS * 2 / 3);
+    }
+
+    /** Runs programs and faults, and checks the calls. */
+    private List<CallLog> history(String name, String flags, long seconds)
+            throws InterruptedException {
+        try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
+            run.makeObjects(name);
+            run.start(name, PROGRAMS_PER_MOUNT, SEED, Long.MAX_VALUE, seconds, flags);
             var faults = new Faults(cluster, MOUNTS, TERM_MS + MARGIN_MS, SEED, run);
             faults.untilTheEnd();
             run.join();
             List<CallLog> logs = run.logs();
             long answered = logs.stream().mapToLong(CallLog::answered).sum();
-            long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
             LOG.info(
-                    "History of seed {}: {} calls in {} s, {} locks, losses {}",
+                    "History of seed {}: {} calls in {} s, losses {}",
                     SEED,
                     answered,
-                    SECONDS,
-                    locked,
+                    seconds,
                     faults.losses());
-            assertTrue(answered > 5 * SECONDS, answered + " calls");
-            assertTrue(locked > SECONDS, locked + " locks");
+            assertTrue(answered > 5 * seconds, answered + " calls");
             var problems = new HistoryCheck(logs, faults.losses(), MOUNTS, true).problems();
             assertEquals("", String.join("\n", problems));
+            return logs;
         }
     }
 }
