@@ -34,6 +34,12 @@ jvm_flags() {
     JVM_FLAGS=("${JVM_ARGS[@]}" "$collector" -XX:-UsePerfData -XX:+ExitOnOutOfMemoryError
         -XX:ReservedCodeCacheSize=64m -Dio.netty.leakDetection.level=disabled
         -Dio.netty.jfr.enabled=false -XX:TrimNativeHeapInterval=10000 -XX:+UseCompactObjectHeaders)
+    # Huge pages for heap and code make small operations faster (docs/decisions/0060). The JVM would warn
+    # where the system has no huge pages.
+    if [[ "$1" == @(storage-node|metadata-server|mount) ]] &&
+        grep -qsE '\[(always|madvise)\]' /sys/kernel/mm/transparent_hugepage/enabled; then
+        JVM_FLAGS+=(-XX:+UseTransparentHugePages)
+    fi
     case "$1" in
         # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
         storage-node) JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
