@@ -35,12 +35,13 @@ final class AppendTurns {
         appends = APPENDS_MIN;
     }
 
-    /** Whether the last two turns were short, and the last one has just ended. */
+    /** Whether the last two turns were short, and the last one has just ended on a shared file. */
     synchronized boolean prefersServer(long nowNs) {
-        return turnBeforeWasShort && isShort() && nowNs - lastNs < AT_SERVER_NS;
+        boolean offered = turn != null && turn.takesAppends;
+        return offered && turnBeforeWasShort && isShort() && nowNs - lastNs < AT_SERVER_NS;
     }
 
     private boolean isShort() {
-        return turn != null && turn.takesAppends && appends < APPENDS_MIN;
+        return turn != null && appends < APPENDS_MIN;
     }
 }

@@ -22,7 +22,7 @@ final class AppendTurnsTest {
 
     @Test
     void twoShortTurnsInARowSendAppendsToTheServerForAWhile() {
-        assertFalse(turn(1, true));
+        assertFalse(turn(1, false));
         assertTrue(turn(1, true));
         assertFalse(turns.prefersServer(AppendTurns.AT_SERVER_NS));
         assertTrue(turn(1, true));
