@@ -10,7 +10,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.lang.foreign.Arena;
+import java.lang.foreign.ValueLayout;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +38,7 @@ import org.keelfs.it.cluster.StoreDamage;
 final class AppendsInTurnTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 
-    /** The first six or so move the lease. */
+    /** The first five or so move the lease. */
     private static final int LINES = 20;
 
     private static final String SECRET = "a secret line";
@@ -157,10 +158,11 @@ final class AppendsInTurnTest {
     @Test
     void aMappingShowsTheQueuedLines() throws IOException {
         try (var log = new Log("mapped");
-                var reader = FileChannel.open(log.at(1), READ, WRITE)) {
+                var reader = FileChannel.open(log.at(1), READ, WRITE);
+                var arena = Arena.ofConfined()) {
             log.append(LINES);
-            ByteBuffer pages = reader.map(FileChannel.MapMode.READ_ONLY, 0, reader.size());
-            assertEquals(log.text, US_ASCII.decode(pages).toString());
+            var pages = reader.map(FileChannel.MapMode.READ_ONLY, 0, reader.size(), arena);
+            assertEquals(log.text, new String(pages.toArray(ValueLayout.JAVA_BYTE), US_ASCII));
         }
     }
 
@@ -170,10 +172,12 @@ final class AppendsInTurnTest {
         try (var log = new Log("synced")) {
             log.append(LINES);
             double before = forcedWrites();
+            log.append(2);
             log.handles.getLast().force(false);
             assertTrue(forcedWrites() >= before + 2, "a majority has the last line");
             log.append(LINES);
             double unsynced = forcedWrites();
+            log.append(2);
             Cluster.await(SHELL, "the last lines", () -> forcedWrites() >= unsynced + 2);
             log.check("a pause");
         }
