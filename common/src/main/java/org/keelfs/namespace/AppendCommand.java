@@ -47,8 +47,9 @@ public record AppendCommand(InodeId inode, int length, byte[] encrypted)
     @Override
     public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
         long offset = row.attributes().size();
-        InodeEdit edit = InodeEdit.of(row).grow(offset + length, 0).contentChanged(origin.timeNs());
+        InodeEdit edit = InodeEdit.of(row).contentChanged(origin.timeNs());
         edit.appends = row.appends().with(offset, length, encrypted);
+        edit.grow(offset + length, edit.appends.sectors() - row.appends().sectors());
         return CommandOutcome.ofInode(edit.put(tables));
     }
 

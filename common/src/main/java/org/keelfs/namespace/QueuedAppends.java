@@ -3,6 +3,7 @@ package org.keelfs.namespace;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import org.keelfs.model.SectorRun;
 
 /**
  * The last appends to a file, while the metadata server keeps them in the file's row (DESIGN,
@@ -54,6 +55,12 @@ public final class QueuedAppends {
     /** Offset behind the last byte. 0 for an empty queue. */
     public long end() {
         return isEmpty() ? 0 : ByteBuffer.wrap(encoded).getLong(Long.BYTES);
+    }
+
+    /** Sectors that begin in the queue. The file's st_blocks counts them before the nodes do. */
+    public long sectors() {
+        int sector = SectorRun.SECTOR_BYTES;
+        return isEmpty() ? 0 : Math.ceilDiv(end(), sector) - Math.ceilDiv(start(), sector);
     }
 
     /** The encrypted appends, in the order of the file. */

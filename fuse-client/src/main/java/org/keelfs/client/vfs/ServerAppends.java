@@ -149,6 +149,7 @@ final class ServerAppends {
         }
         leases.onAppendsGone(inode, queue);
         sent.remove(inode);
+        file.addAllocated(-queue.sectors()); // The nodes count them now.
         data.tellAllocatedDelta(inode, file::addAllocated);
         writeBacks.note(inode);
     }

@@ -155,6 +155,19 @@ final class AppendsInTurnTest {
         return text.substring(0, 5) + "\0".repeat(8995);
     }
 
+    /** tar -S takes a file with too few blocks for sparse. If it grows, the archive is invalid. */
+    @Test
+    void queuedLinesCountAsBlocksOnce() throws IOException {
+        try (var log = new Log("blocks")) {
+            for (String before : List.of("true", "true", "sync $f", "sync $f")) {
+                log.append(10 * LINES);
+                String stat = "f='%s'; %s; stat -c %%b $f".formatted(log.at(2), before);
+                int blocks = 8 * Math.ceilDiv(log.text.length(), 4096);
+                assertEquals(blocks + "\n", cluster.shell(stat, SHELL).orThrow(), before);
+            }
+        }
+    }
+
     @Test
     void aMappingShowsTheQueuedLines() throws IOException {
         try (var log = new Log("mapped");
