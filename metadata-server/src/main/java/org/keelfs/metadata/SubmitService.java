@@ -431,8 +431,7 @@ final class SubmitService {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
         boolean made = command.getCreate().getInode() != 0 && !batch.request.getSentAgain();
-        // A repeated command gets its recorded answer. Other mounts may have changed the file
-        // since.
+        // A repeated command gets its recorded answer, and the file may have changed since.
         InodeRow row = made ? null : log.read(tables -> tables.inode(id));
         if (row != null && row.attributes().version() != result.getInode().getVersion()) {
             return result;

@@ -180,7 +180,7 @@ final class FileOperations {
         long at =
                 mayQueue && pastPages != null ? appends.tryAppend(call, pastPages, source) : AGAIN;
         long beganNs = System.nanoTime();
-        while (at == AGAIN) {
+        while (at < 0) {
             // Not under the lease: a page that is being filled may wait for another lease.
             long fills = pastPages == null ? 0 : dropPages(call, pastPages, write);
             boolean anyway = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;

@@ -41,7 +41,6 @@ final class ServerAppends {
     private final FileStates states;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
-
     private final MasterKey master;
 
     /** Files whose queue may have appends of this mount, with the time of the last append. */
@@ -63,7 +62,6 @@ final class ServerAppends {
         this.states = states;
         this.reader = reader;
         this.writeBacks = writeBacks;
-
         this.master = master;
     }
 

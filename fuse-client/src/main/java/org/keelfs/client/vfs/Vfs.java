@@ -112,7 +112,6 @@ public final class Vfs implements FileSystem {
                         sizes,
                         chunkBytes,
                         appends);
-
         this.directories =
                 new DirectoryOperations(leases, cache, states, meta, handles, kernelNames, reader);
         this.kept = new KeptFiles(states, pins);
@@ -175,8 +174,8 @@ public final class Vfs implements FileSystem {
     }
 
     /**
-     * Sends sizes and times that no write-back takes along, and closes removed files. Called about
-     * every second.
+     * Sends sizes and times that no write-back takes along, closes removed files, and stores queued
+     * appends. Called about every second.
      */
     public void sendSettled() {
         kernelNames.sweep();
