@@ -26,7 +26,7 @@ import org.keelfs.it.cluster.Shell;
  * round, so that noise of the machine affects all of them. SAME is another mount of the directory's
  * file system: this mount reads bytes that no cache has, and both mounts share files ({@link
  * SharedFiles}). Prints medians and their ratio to the first directory. Higher is better; "wrong"
- * stands for old bytes or lost lines. Needs fio and sqlite3.
+ * stands for old bytes, lost lines or an error. Needs fio and sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);
@@ -137,8 +137,7 @@ public final class DirectoryBench {
                 name, "1/s", d -> workload.run(new SharedFiles(d, elsewhere.getOrDefault(d, d))));
     }
 
-    private void compare(Map<String, Path> directories, int rounds, BarChart chart)
-            throws IOException {
+    private void compare(Map<String, Path> directories, int rounds, BarChart chart) {
         StringBuilder head = new StringBuilder(String.format("%-36s %-6s", "workload", "unit"));
         directories.keySet().forEach(label -> head.append(String.format(" %18s", label)));
         System.out.println(head);
@@ -147,13 +146,23 @@ public final class DirectoryBench {
             for (int round = 0; round < rounds; round++) {
                 for (var d : directories.entrySet()) {
                     rates.computeIfAbsent(d.getKey(), l -> new ArrayList<>())
-                            .add(named.workload.run(d.getValue()));
+                            .add(run(named, d.getKey(), d.getValue()));
                 }
             }
             Map<String, Double> medians = new LinkedHashMap<>();
             rates.forEach((label, values) -> medians.put(label, median(values)));
             System.out.println(row(named, medians));
             chart.add(named.name + ", " + named.unit, medians);
+        }
+    }
+
+    /** NaN when the file system answers with an error. The other workloads still run. */
+    private static double run(Named named, String label, Path directory) {
+        try {
+            return named.workload.run(directory);
+        } catch (IOException | UncheckedIOException e) {
+            System.err.printf("%s failed at %s: %s%n", named.name, label, e);
+            return Double.NaN;
         }
     }
 

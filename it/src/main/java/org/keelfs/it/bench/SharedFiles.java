@@ -140,11 +140,10 @@ final class SharedFiles {
     }
 
     double append() throws IOException {
-        DirectoryBench.removeAll(here);
-        Files.createDirectories(here);
+        Path log = newLog();
         double rate;
-        try (var first = appending(here.resolve("log"));
-                var second = appending(there.resolve("log"))) {
+        try (var first = appending(log);
+                var second = appending(there.resolve(log.getFileName()))) {
             long start = System.nanoTime();
             for (int i = 0; i < APPENDS; i++) {
                 (i % 2 == 0 ? first : second)
@@ -152,22 +151,25 @@ final class SharedFiles {
             }
             rate = rate(APPENDS, start, true);
         }
-        List<String> lines = Files.readAllLines(here.resolve("log"));
+        List<String> lines = Files.readAllLines(log);
         boolean right = lines.size() == APPENDS && lines.getLast().equals("" + (APPENDS - 1));
         return right ? rate : Double.NaN;
     }
 
     /** Both mounts append to one log as fast as they can. */
     double appendAtOnce() throws IOException {
-        Files.createDirectories(here);
-        // A new name each time: some systems show a removed file for a while.
-        Path log = Files.createTempFile(here, "log", "");
+        Path log = newLog();
         long start = System.nanoTime();
         var other = CompletableFuture.runAsync(() -> appendLines(there.resolve(log.getFileName())));
         appendLines(log);
         other.join();
         double rate = rate(2 * LINES, start, true);
         return Files.readAllLines(log).size() == 2 * LINES ? rate : Double.NaN;
+    }
+
+    /** A new name each time: some systems show a removed file for a while. */
+    private Path newLog() throws IOException {
+        return Files.createTempFile(Files.createDirectories(here), "log", "");
     }
 
     private static void appendLines(Path log) {
