@@ -14,6 +14,9 @@ final class AppendTurns {
     /** The mount then takes a turn again: the other writers may be gone, or this one got busy. */
     static final long AT_SERVER_NS = 1_000_000_000L;
 
+    /** A writer that comes back sooner is busy, even if its turn had few appends. */
+    static final long PAUSE_NS = 300_000;
+
     private @Nullable OwnedFile turn;
     private int appends;
     private long lastNs;
@@ -35,10 +38,11 @@ final class AppendTurns {
         appends = APPENDS_MIN;
     }
 
-    /** Whether the last two turns were short, and the last one has just ended on a shared file. */
+    /** Whether the last two turns were short, and the writer has paused for a moment since. */
     synchronized boolean prefersServer(long nowNs) {
         boolean offered = turn != null && turn.takesAppends;
-        return offered && turnBeforeWasShort && isShort() && nowNs - lastNs < AT_SERVER_NS;
+        boolean paused = nowNs - lastNs >= PAUSE_NS && nowNs - lastNs < AT_SERVER_NS;
+        return offered && paused && turnBeforeWasShort && isShort();
     }
 
     private boolean isShort() {

@@ -17,7 +17,7 @@ final class AppendTurnsTest {
         for (int i = 0; i < appends; i++) {
             turns.onAppend(lease, 0);
         }
-        return turns.prefersServer(0);
+        return turns.prefersServer(AppendTurns.PAUSE_NS);
     }
 
     @Test
@@ -26,6 +26,14 @@ final class AppendTurnsTest {
         assertTrue(turn(1, true));
         assertFalse(turns.prefersServer(AppendTurns.AT_SERVER_NS));
         assertTrue(turn(1, true));
+    }
+
+    /** Storing a long queue may take all of a turn. The writer must not fill the next queue. */
+    @Test
+    void aWriterThatComesBackAtOnceKeepsTheLease() {
+        assertFalse(turn(1, true));
+        assertTrue(turn(1, true));
+        assertFalse(turns.prefersServer(AppendTurns.PAUSE_NS - 1));
     }
 
     @Test
