@@ -1,5 +1,6 @@
 package org.keelfs.metadata.log;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -7,12 +8,15 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -76,11 +80,28 @@ class DamagedLogTest {
                     proven = Files.readAllBytes(scratch.resolve("db/forced-records"));
                 }
             }
-            write(copy, contents(scratch.resolve("db")));
+            write(copy, atOneMoment(scratch.resolve("db")));
             // The committer may have forced more since.
             Files.write(copy.resolve("forced-records"), proven);
         }
         return copy;
+    }
+
+    /** RocksDB writes tables and deletes logs in the background. Two equal copies show a pause. */
+    private static Map<String, byte[]> atOneMoment(Path directory) {
+        return await().pollDelay(Duration.ZERO)
+                .ignoreException(NoSuchFileException.class)
+                .until(
+                        () -> {
+                            Map<String, byte[]> first = contents(directory);
+                            return same(first, contents(directory)) ? first : null;
+                        },
+                        Objects::nonNull);
+    }
+
+    private static boolean same(Map<String, byte[]> one, Map<String, byte[]> other) {
+        return one.keySet().equals(other.keySet())
+                && one.keySet().stream().allMatch(n -> Arrays.equals(one.get(n), other.get(n)));
     }
 
     private static Map<String, byte[]> contents(Path directory) throws IOException {
