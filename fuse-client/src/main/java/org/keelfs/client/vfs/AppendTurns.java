@@ -21,6 +21,8 @@ final class AppendTurns {
     private int appends;
     private long lastNs;
     private boolean turnBeforeWasShort;
+    private long lastAnswerNs;
+    private int hurriedInARow;
 
     /** A program has appended under this lease. */
     synchronized void onAppend(OwnedFile lease, long nowNs) {
@@ -31,6 +33,17 @@ final class AppendTurns {
         }
         appends = Math.min(appends + 1, APPENDS_MIN);
         lastNs = nowNs;
+    }
+
+    /** A writer that spends most of its time waiting for the server is faster with the lease. */
+    synchronized void onAppendAtServer(long sentNs, long answerNs) {
+        boolean hurried = sentNs - lastAnswerNs < (answerNs - sentNs) / 2;
+        lastAnswerNs = answerNs;
+        hurriedInARow = hurried ? hurriedInARow + 1 : 0;
+        if (hurriedInARow == APPENDS_MIN) {
+            hurriedInARow = 0;
+            appends = APPENDS_MIN;
+        }
     }
 
     /** fsync(2) needs the lease in any case. So this turn was worth its move. */

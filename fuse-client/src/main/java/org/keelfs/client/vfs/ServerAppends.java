@@ -83,12 +83,14 @@ final class ServerAppends {
         source.get(source.position(), plain);
         var command =
                 new AppendCommand(state.inode, length, master.encrypt(state.inode.value(), plain));
+        long sentNs = System.nanoTime();
         CommandOutcome outcome;
         try {
             outcome = writer.submit(List.of(writer.issue(Caller.ROOT, command))).getFirst();
         } finally {
             sent.put(state.inode, System.nanoTime());
         }
+        state.turns.onAppendAtServer(sentNs, System.nanoTime());
         return outcome.errno() == null ? outcome.inodeOrThrow().size() - length : -1;
     }
 

@@ -9,6 +9,7 @@ import org.keelfs.wire.proto.MetadataProto.Attr;
 
 final class AppendTurnsTest {
     private final AppendTurns turns = new AppendTurns();
+    private long nowNs;
 
     /** Returns whether the next append without the lease goes to the server. */
     private boolean turn(int appends, boolean serverTakesThem) {
@@ -34,6 +35,24 @@ final class AppendTurnsTest {
         assertFalse(turn(1, true));
         assertTrue(turn(1, true));
         assertFalse(turns.prefersServer(AppendTurns.PAUSE_NS - 1));
+    }
+
+    /** Returns whether the next append goes to the server too. Each answer takes 1 ms. */
+    private boolean appendAtServer(int times, long pauseNs) {
+        for (int i = 0; i < times; i++) {
+            turns.onAppendAtServer(nowNs + pauseNs, nowNs + pauseNs + 1_000_000);
+            nowNs += pauseNs + 1_000_000;
+        }
+        return turns.prefersServer(nowNs);
+    }
+
+    @Test
+    void aWriterThatGetsBusyAtTheServerTakesTheLeaseAgain() {
+        assertFalse(turn(1, true));
+        assertTrue(turn(1, true));
+        assertTrue(appendAtServer(100, 1_000_000));
+        assertTrue(appendAtServer(AppendTurns.APPENDS_MIN - 1, 50_000));
+        assertFalse(appendAtServer(1, 50_000));
     }
 
     @Test
