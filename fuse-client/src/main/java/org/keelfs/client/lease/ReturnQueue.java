@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
@@ -53,7 +54,7 @@ final class ReturnQueue {
             }
         }
         if (begins) {
-            sendNext();
+            sendFirst();
         }
         try {
             return mine.answer.join();
@@ -62,7 +63,26 @@ final class ReturnQueue {
         }
     }
 
-    private void sendNext() {
+    /** Sends one call. Another thread sends the next one, because this thread has its answer. */
+    private void sendFirst() {
+        if (sendNext()) {
+            try {
+                session.execute(this::sendRest);
+            } catch (RejectedExecutionException _) {
+                sendRest(); // The mount has ended. Each call fails at once, and frees its waiters.
+            }
+        }
+    }
+
+    private void sendRest() {
+        boolean more;
+        do {
+            more = sendNext();
+        } while (more);
+    }
+
+    /** Sends one call, and tells whether more leases wait. */
+    private boolean sendNext() {
         List<Return> next = next();
         try {
             List<ReturnLeaseReply> replies = call(next);
@@ -75,10 +95,10 @@ final class ReturnQueue {
         synchronized (waiting) {
             if (waiting.isEmpty()) {
                 calls--;
-                return;
+                return false;
             }
         }
-        session.execute(this::sendNext);
+        return true;
     }
 
     private List<Return> next() {

@@ -56,7 +56,9 @@ class LeaseReturnsTest {
             if (method == RpcMethod.OPEN_SESSION) {
                 return Replies.of(Replies.opened(1).build());
             }
-            toldDoubts.add(((ReturnLeaseRequest) body).getInDoubt());
+            if (body instanceof ReturnLeaseRequest request) {
+                toldDoubts.add(request.getInDoubt());
+            }
             return answers
                     ? Replies.of(ReturnLeaseReply.getDefaultInstance())
                     : Replies.failed(RpcStatus.UNREACHABLE);
@@ -102,6 +104,7 @@ class LeaseReturnsTest {
             }
             var last = new LeaseReturns(ending.session, held, KernelCache.NONE, new Forgetful());
             assertTimeout(Duration.ofMillis(longMs / 2), last::giveBackAll);
+            ending.session.close(); // As the mount does. No thread may wait after that.
         }
     }
 }

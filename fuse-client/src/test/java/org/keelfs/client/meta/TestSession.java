@@ -1,5 +1,8 @@
 package org.keelfs.client.meta;
 
+import static org.awaitility.Awaitility.await;
+
+import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -23,9 +26,14 @@ public final class TestSession implements AutoCloseable {
         session = new MetadataSession(config, listener, _ -> server, clock, timer, threads);
     }
 
+    /**
+     * Waits for the threads. Awaitility throws the exception of any thread, so a thread that stays
+     * can fail the next test.
+     */
     @Override
     public void close() {
         timer.shutdownNow();
         threads.shutdownNow();
+        await().pollDelay(Duration.ZERO).until(threads::isTerminated);
     }
 }
