@@ -117,14 +117,6 @@ public final class RunningNode implements AutoCloseable {
                     new SectorService(
                             store, index, verifier, clock, pool, readers, copier, onFatal);
             this.drops = new DropService(index, store.commit());
-            this.transport = new RpcTransport(identity, rpcConfig(config));
-            open.push(transport);
-            this.mover = mover(store, index, onFatal, transport);
-            this.listener =
-                    transport.listen(
-                            new InetSocketAddress(config.host(), config.port()),
-                            RpcAuthority.STORAGE_NODE,
-                            this::onRequest);
             var scrubber =
                     new Scrubber(
                             store,
@@ -134,6 +126,14 @@ public final class RunningNode implements AutoCloseable {
                             config.dataDir().resolve(SCRUB_FILE),
                             RunningNode::startThread);
             open.push(scrubber);
+            this.transport = new RpcTransport(identity, rpcConfig(config));
+            open.push(transport);
+            this.mover = mover(store, index, scrubber, onFatal, transport);
+            this.listener =
+                    transport.listen(
+                            new InetSocketAddress(config.host(), config.port()),
+                            RpcAuthority.STORAGE_NODE,
+                            this::onRequest);
             this.metrics = metrics(store, index, pool, scrubber, files.errors());
             RpcMetrics.register(transport.statistics(), metrics);
             if (config.metricsPort() >= 0) {
@@ -175,11 +175,16 @@ public final class RunningNode implements AutoCloseable {
     }
 
     private ChunkMover mover(
-            SectorStore store, ChunkIndex index, Consumer<Throwable> onFatal, RpcTransport peers) {
+            SectorStore store,
+            ChunkIndex index,
+            Scrubber scrubber,
+            Consumer<Throwable> onFatal,
+            RpcTransport peers) {
         var mover =
                 new ChunkMover(
                         store,
                         index,
+                        scrubber,
                         worker("chunk-mover", MOVERS, WAITING_MOVES_MAX),
                         (host, port) -> peers.connect(host, port, Role.NODE, 1),
                         onFatal);

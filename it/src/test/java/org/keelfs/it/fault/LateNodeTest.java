@@ -35,6 +35,7 @@ final class LateNodeTest {
                         .mounts(2)
                         .setting("heartbeat-ms", "300")
                         .setting("heal-after-ms", "2000")
+                        .setting("scrub-days", "0")
                         .start(directory.resolve("run"))) {
             cluster.shell(
                             "head -c %d /dev/urandom > big; sha256sum big > sum; sync big sum"
@@ -52,16 +53,19 @@ final class LateNodeTest {
             for (String member : members) {
                 assertTrue(StoreDamage.flip(cluster.data(member), SECTOR_BYTES) > 0);
             }
-            String check =
-                    "cd '%s' && timeout 10 sha256sum --quiet -c sum".formatted(cluster.mount(2));
-            assertNotEquals(0, cluster.shell(check, SHELL).exitCode());
+            // The members notice one damaged sector. They must not lose all the others.
+            String one =
+                    "timeout 10 dd if='%s/big' of=/dev/null bs=4k skip=99 count=1 iflag=direct";
+            assertNotEquals(0, cluster.shell(one.formatted(cluster.mount(2)), SHELL).exitCode());
 
             cluster.up();
-            Cluster.await(SHELL, "the file", () -> cluster.shell(check, SHELL).exitCode() == 0);
+
             Cluster.await(
                     SHELL,
                     "the space of " + late,
                     () -> StoreDamage.metric(cluster, late, "keelfs_store_chunks") == 0);
+            String check = "cd '%s' && sha256sum --quiet -c sum".formatted(cluster.mount(2));
+            cluster.shell(check, SHELL).orThrow();
         }
     }
 

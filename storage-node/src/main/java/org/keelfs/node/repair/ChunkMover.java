@@ -16,6 +16,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -86,6 +87,7 @@ public final class ChunkMover implements AutoCloseable {
 
     private final SectorStore store;
     private final ChunkIndex index;
+    private final Scrubber scrubber;
     private final Executor executor;
     private final BiFunction<String, Integer, RpcClient> connect;
     private final Consumer<Throwable> onFatal;
@@ -101,11 +103,13 @@ public final class ChunkMover implements AutoCloseable {
     public ChunkMover(
             SectorStore store,
             ChunkIndex index,
+            Scrubber scrubber,
             Executor executor,
             BiFunction<String, Integer, RpcClient> connect,
             Consumer<Throwable> onFatal) {
         this.store = store;
         this.index = index;
+        this.scrubber = scrubber;
         this.executor = executor;
         this.connect = connect;
         this.onFatal = onFatal;
@@ -137,7 +141,7 @@ public final class ChunkMover implements AutoCloseable {
             } else {
                 reply.setDigest(seal(chunk, order, calls));
             }
-        } catch (FsException | RpcException | StoreFailedException e) {
+        } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
             LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
@@ -225,6 +229,7 @@ public final class ChunkMover implements AutoCloseable {
         private final ReplicaCalls calls;
         private final Set<NodeId> failed = new HashSet<>();
         private long bytes;
+        private boolean scrubbed;
 
         Copy(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls) {
             this.chunk = chunk;
@@ -272,13 +277,25 @@ public final class ChunkMover implements AutoCloseable {
                         fetch,
                         reply ->
                                 reply instanceof RegisterReply.Values(var values)
-                                        ? put(values, register::onRestore)
+                                        ? putRestored(values)
                                         : 0);
             } catch (FsException e) {
                 LOG.debug("{} does not restore sectors of {}: {}", node, chunk, e.getMessage());
                 failed.add(node); // Each further request could take as long.
                 return 0;
             }
+        }
+
+        /**
+         * Reads the whole chunk first, because more sectors may be damaged. The source may be a
+         * node outside of the set, which deletes its replica when no member reports damage.
+         */
+        private int putRestored(List<ValueRun> values) throws InterruptedException {
+            if (!scrubbed) {
+                scrubber.scrubNow(chunk);
+                scrubbed = true;
+            }
+            return put(values, register::onRestore);
         }
 
         private long copy() throws InterruptedException {

@@ -141,7 +141,7 @@ public final class Scrubber implements AutoCloseable {
                 if (System.nanoTime() - plannedNs >= PLAN_NS) {
                     plan((double) left / Math.max(left, index.chunkCount()));
                 }
-                found += scrub(new ChunkId(chunk));
+                found += scrub(new ChunkId(chunk), this::checkInRound);
                 progress = progress.past(chunk);
                 left = Math.max(1, left - 1);
             }
@@ -170,7 +170,21 @@ public final class Scrubber implements AutoCloseable {
         return progress.endedMs();
     }
 
-    private long scrub(ChunkId chunk) throws InterruptedException {
+    /**
+     * Reads one chunk now, without pauses, and marks its damaged sectors. Any thread.
+     *
+     * @throws BudgetExceededException when there is no memory, or no file can be opened now
+     */
+    void scrubNow(ChunkId chunk) throws InterruptedException {
+        long _ = scrub(chunk, this::check);
+    }
+
+    /** Reads neighbouring sectors at a place of the log. Returns the number of damaged ones. */
+    private interface RunCheck {
+        long of(ChunkId chunk, int first, int count, long place) throws InterruptedException;
+    }
+
+    private long scrub(ChunkId chunk, RunCheck check) throws InterruptedException {
         long found = 0;
         int from = 0;
         while (from < CHUNK_SECTORS_MAX) {
@@ -181,10 +195,7 @@ public final class Scrubber implements AutoCloseable {
             int first = RunWords.first(words, 0);
             int count = Math.min(SECTORS_MAX, RunWords.count(words, 0));
             if (!RunWords.isHole(words, 0) && !RunWords.isDamaged(words, 0)) {
-                found += check(chunk, first, count, RunWords.place(words, 0));
-                if (pause(pauseNs(count))) {
-                    throw new InterruptedException("stopped");
-                }
+                found += check.of(chunk, first, count, RunWords.place(words, 0));
             }
             from = first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count);
         }
@@ -195,6 +206,20 @@ public final class Scrubber implements AutoCloseable {
         synchronized (index.lock(chunk)) {
             return index.places(chunk, run);
         }
+    }
+
+    private long checkInRound(ChunkId chunk, int first, int count, long place)
+            throws InterruptedException {
+        long found = 0;
+        try {
+            found = check(chunk, first, count, place);
+        } catch (BudgetExceededException e) {
+            LOG.debug("some sectors of {} are not scrubbed", chunk, e);
+        }
+        if (pause(pauseNs(count))) {
+            throw new InterruptedException("stopped");
+        }
+        return found;
     }
 
     private long pauseNs(int sectors) {
@@ -223,12 +248,11 @@ public final class Scrubber implements AutoCloseable {
                 bytes.release();
             }
         } catch (SegmentUnavailableException e) {
-            LOG.debug("nothing can be opened to scrub; skipped", e);
+            throw new BudgetExceededException(e.getMessage() + "; nothing is damaged");
         } catch (IOException e) {
             limited.say("disk", "The disk cannot read %s: %s".formatted(chunk, e.getMessage()));
             found += mark(chunk, first, count, place);
-        } catch (BudgetExceededException e) {
-            LOG.debug("no memory to scrub with; skipped", e);
+
         } finally {
             segment.release();
         }
