@@ -45,7 +45,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private @Nullable ByteBuf partial;
     private boolean readSinceAsked;
     private int checksOfFrame;
-    private boolean failed;
+    private boolean skipping;
 
     FrameDecoder(BufferPool pool, UnfinishedFrames unfinished) {
         this.pool = pool;
@@ -55,6 +55,11 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     /** Allows frames of every length that {@link FrameCodec} allows. */
     void onGreeted(String fingerprint) {
         peer = fingerprint;
+    }
+
+    /** Skips the rest of the stream, until the channel is closed. */
+    void skipRest() {
+        skipping = true;
     }
 
     /** Whether any bytes arrived since the last call of this method. */
@@ -77,15 +82,14 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
         readSinceAsked = true;
         var in = (ByteBuf) message;
         try {
-            while (in.isReadable() && !failed) {
+            while (in.isReadable() && !skipping) {
                 ByteBuf frame = next(ctx, in);
                 if (frame != null) {
                     ctx.fireChannelRead(frame);
                 }
             }
         } catch (IOException | GarbledFrameException e) {
-            failed = true; // The rest of the stream makes no sense. It is skipped until the channel
-            // is closed.
+            skipRest(); // The rest of the stream makes no sense.
             throw e;
         } finally {
             in.release();

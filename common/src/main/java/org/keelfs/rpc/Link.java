@@ -505,6 +505,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private void closeAs(String reason) {
         warn(reason, this + " " + reason + ": closing the connection");
         closeReason = "the peer " + reason;
+        // The close may take seconds. A peer that floods would begin one more close with each call.
+        decoder.skipRest();
         var _ = channel.close();
     }
 

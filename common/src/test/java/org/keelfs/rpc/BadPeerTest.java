@@ -58,9 +58,13 @@ class BadPeerTest {
 
     @BeforeEach
     void start() throws Exception {
-        var authority = CertificateAuthority.create(directory);
+        start(200);
+    }
+
+    private void start(int pingMs) throws Exception {
+        var authority = CertificateAuthority.create(directory.resolve("ping" + pingMs));
         client = authority.issue("client1", Role.CLIENT, List.of());
-        var config = RpcConfig.DEFAULT.withPingMs(200).withBytesMax(MIB, MIB, MIB);
+        var config = RpcConfig.DEFAULT.withPingMs(pingMs).withBytesMax(MIB, MIB, MIB);
         far = new RpcTransport(authority.issue("metadata1", Role.METADATA, List.of()), config);
         near = new RpcTransport(client, config);
         server =
@@ -242,6 +246,10 @@ class BadPeerTest {
     /** Refusals are answers too, and would fill the memory. */
     @Test
     void aPeerThatReadsNoAnswersAndAsksOnIsCutOff() throws Exception {
+        // Silence must end neither connection: the test would pass without the limit.
+        stop();
+        start(60_000);
+
         var requests = ByteBuffer.allocate(64 << 10);
         long id = 0;
         try (var bad = greeted()) {
