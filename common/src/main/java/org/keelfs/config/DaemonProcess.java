@@ -35,6 +35,11 @@ public final class DaemonProcess {
     private static final int STANDARD_OUTPUT = 1;
     private static final int STANDARD_ERROR = 2;
 
+    /** Of signal(2). */
+    private static final int SIGHUP = 1;
+
+    private static final MemorySegment SIG_DFL = MemorySegment.NULL;
+
     /** O_WRONLY and O_APPEND of Linux. */
     private static final int APPEND = 01 | 02000;
 
@@ -190,6 +195,9 @@ public final class DaemonProcess {
      * warns of its package.
      */
     private static void handle(Runnable onSignal) {
+        // The JVM installs no handler while the signal is ignored, as it is after nohup(1).
+        int _ = call("signal", SIGHUP, SIG_DFL);
+
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");

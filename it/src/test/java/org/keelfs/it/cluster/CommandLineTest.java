@@ -181,6 +181,12 @@ final class CommandLineTest {
     /** logrotate renames a log; a renewed certificate takes the name of the old one. */
     @Test
     void aHangUpOpensTheLogAnewAndReadsTheCertificateAgain() throws IOException {
+        // This node inherits an ignored SIGHUP.
+        cluster.stop("node1");
+        String up = "nohup '%s/scripts/up' --dir '%s'";
+        cluster.shell(up.formatted(System.getProperty("keelfs.root"), cluster.directory()), SHELL)
+                .orThrow();
+
         String pki = cluster.directory().resolve("pki").toString();
         cluster.keelfs("pki", "issue", "--pki", pki, "node1=node", "metadata1=metadata").orThrow();
         for (String part : List.of("node1", "metadata1", "mount1")) {
