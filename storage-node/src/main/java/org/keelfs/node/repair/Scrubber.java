@@ -252,7 +252,6 @@ public final class Scrubber implements AutoCloseable {
         } catch (IOException e) {
             limited.say("disk", "The disk cannot read %s: %s".formatted(chunk, e.getMessage()));
             found += mark(chunk, first, count, place);
-
         } finally {
             segment.release();
         }
