@@ -117,8 +117,8 @@ public class ChunkSession {
     /**
      * For a chunk that is OPEN according to its layout.
      *
-     * @param before what the last writer handed over; null for a reader. A writer goes on in an
-     *     epoch only if every replica has everything
+     * @param before what the last writer handed over, which may be this session; null for a reader.
+     *     A writer goes on in an epoch only if every replica has everything
      */
     public static ChunkSession joined(
             ChunkGrant grant, CounterSource counters, @Nullable WholeChunk before) {

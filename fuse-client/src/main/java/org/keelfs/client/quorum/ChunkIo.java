@@ -15,7 +15,6 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -92,9 +91,16 @@ public final class ChunkIo implements AutoCloseable {
 
     /**
      * Open chunks, each with about 2.5 kB of heap. Above this limit idle ones are closed. A closed
-     * chunk that was written needs a fresh epoch for its next use under this lease.
+     * chunk that was written needs a fresh epoch for its next use under this lease, unless it is in
+     * {@link #closed}.
      */
     static final int OPEN_MAX = 16_384;
+
+    /**
+     * Open chunks that cost only a call when they are opened again. Above this limit they are
+     * closed soon, before the collector has moved them to the old generation.
+     */
+    static final int CHEAP_OPEN_MAX = 1_024;
 
     /** Pause before asking again for the timestamps of sectors that are being written. */
     private static final long STAMPS_AGAIN_MS = 2;
@@ -106,6 +112,8 @@ public final class ChunkIo implements AutoCloseable {
 
     /** A chunk used within this time stays open: an operation may be about to begin. */
     private static final long IDLE_NS = 2_000_000_000L;
+
+    private static final long CHEAP_IDLE_NS = 100_000_000;
 
     /**
      * A write is done at a majority. The other replicas answer a fraction of a millisecond later,
@@ -121,8 +129,9 @@ public final class ChunkIo implements AutoCloseable {
     private final ConcurrentNavigableMap<Place, ChunkState> chunks = new ConcurrentSkipListMap<>();
 
     /**
-     * Closed first chunks of files, to be handed over with their leases. Otherwise the first reader
-     * of each small file would have to seal it. Guarded by itself.
+     * Closed first chunks of files, of which every replica has everything. This mount goes on in
+     * their epochs, or hands them over with their leases. Otherwise the next user of each small
+     * file would have to seal it. Guarded by itself.
      */
     private final Map<InodeId, WholeChunk> closed = new HashMap<>();
 
@@ -158,9 +167,11 @@ public final class ChunkIo implements AutoCloseable {
 
     private ChunkState state(Want want) {
         synchronized (closed) {
-            forgetClosed(want.inode, want.chunkIndex);
+            WholeChunk whole = want.chunkIndex == 0 ? closed.remove(want.inode) : null;
             ChunkState state =
-                    chunks.computeIfAbsent(new Place(want.inode, want.chunkIndex), ChunkState::new);
+                    chunks.computeIfAbsent(
+                            new Place(want.inode, want.chunkIndex),
+                            place -> new ChunkState(place, whole));
             state.wantedNs = System.nanoTime();
             return state;
         }
@@ -203,30 +214,53 @@ public final class ChunkIo implements AutoCloseable {
                 chunks.values().removeIf(state -> state.isUnused(sinceNs));
             }
         }
-        long weight = open.stream().mapToLong(OpenChunk::weight).sum();
-        if (weight <= OPEN_MAX) {
-            return;
-        }
-        var behind = open.stream().collect(Collectors.partitioningBy(OpenChunk::hasReplicaBehind));
-        for (boolean isBehind : List.of(false, true)) {
-            for (OpenChunk chunk : behind.getOrDefault(isBehind, List.of())) {
-                if (weight > OPEN_MAX - OPEN_MAX / 8 && chunk.isIdle(sinceNs)) {
-                    weight -= chunk.weight();
-                    close(chunk);
-                }
+        var cheap = new ArrayList<OpenChunk>();
+        var others = new ArrayList<OpenChunk>();
+        var behind = new ArrayList<OpenChunk>();
+        for (OpenChunk chunk : open) {
+            if (chunk.index() == 0 && chunk.isWhole()) {
+                cheap.add(chunk);
+            } else {
+                (chunk.hasReplicaBehind() ? behind : others).add(chunk);
             }
         }
+        List<OpenChunk> left = closeAbove(CHEAP_OPEN_MAX, cheap, System.nanoTime() - CHEAP_IDLE_NS);
+        left.addAll(others);
+        left.addAll(behind);
+        var _ = closeAbove(OPEN_MAX, left, sinceNs);
     }
 
-    void close(OpenChunk chunk) {
+    /**
+     * Closes idle chunks in their order, until they are well below the limit. Returns the others.
+     */
+    private List<OpenChunk> closeAbove(int limit, List<OpenChunk> open, long sinceNs) {
+        long weight = open.stream().mapToLong(OpenChunk::weight).sum();
+        long surplus = weight > limit ? weight - limit + limit / 8 : 0;
+        var left = new ArrayList<OpenChunk>();
+        for (OpenChunk chunk : open) {
+            if (surplus > 0 && chunk.isIdle(sinceNs) && tryClose(chunk)) {
+                surplus -= chunk.weight();
+            } else {
+                left.add(chunk);
+            }
+        }
+        return left;
+    }
+
+    /** Returns false when the chunk is in use, or is not the open one of its place. */
+    boolean tryClose(OpenChunk chunk) {
         synchronized (closed) {
             ChunkState state = chunks.get(new Place(chunk.inode(), chunk.index()));
-            if (state != null && chunk.equals(state.open()) && chunks.remove(state.place, state)) {
-                WholeChunk whole = chunk.index() == 0 ? chunk.close() : null;
-                if (whole != null) {
-                    closed.put(chunk.inode(), whole);
-                }
+            var whole = new ArrayList<WholeChunk>(1);
+            boolean gone =
+                    state != null
+                            && chunk.equals(state.open())
+                            && chunk.tryClose(whole::add)
+                            && chunks.remove(state.place, state);
+            if (gone && chunk.index() == 0 && !whole.isEmpty()) {
+                closed.put(chunk.inode(), whole.getFirst());
             }
+            return gone;
         }
     }
 
@@ -398,6 +432,8 @@ public final class ChunkIo implements AutoCloseable {
                 .thenCompose(
                         outcome ->
                                 switch (outcome) {
+                                    case ReadOutcome.Written _ when chunk.isClosed() ->
+                                            stampsReopened(chunk, part.run(), deadlineNs);
                                     case ReadOutcome.Written(var stamps) ->
                                             CompletableFuture.completedFuture(stamps);
                                     case StaleEpoch _ ->

@@ -190,7 +190,7 @@ final class ChunkOpener {
                         .setChange(opening.use == ChunkIo.Use.CHANGE)
                         .setFreeze(opening.use == ChunkIo.Use.FREEZE)
                         .setTakesOver(true)
-                        .setKnownEpoch(ended)
+                        .setKnownEpoch(ended != 0 ? ended : opening.state.closedEpoch())
                         .setNewEpoch(ended != 0);
         if (opening.offeredKey != null) {
             want.setWrappedKey(ByteString.copyFrom(opening.offeredKey));
@@ -259,18 +259,18 @@ final class ChunkOpener {
             return;
         }
         var chunk = new OpenChunk(shared, layout, grant);
+        WholeChunk closed = opening.state.takeClosed(grant);
+        WholeChunk before = layout.hasBefore() ? RegisterCodec.decode(layout.getBefore()) : closed;
         if (isCreatedHere(opening, layout)) {
             chunk.open(ChunkSession.created(grant, counters));
             opening.state.opened(opening.result, chunk);
         } else if (!layout.getOpen()) {
             seal(opening, chunk, layout);
-        } else if (grant.mode() == ChunkGrant.Mode.WRITE && !layout.hasBefore()) {
+        } else if (grant.mode() == ChunkGrant.Mode.WRITE && before == null) {
             // A writer must know everything that was written in its epoch. This session has lost
-            // that knowledge.
-            again(opening, "this session lost what it knew of the epoch", grant.epoch());
+            // that knowledge. No other session is in the way, so a pause would not help.
+            again(opening, "this session lost what it knew of the epoch", grant.epoch(), 0);
         } else {
-            WholeChunk before =
-                    layout.hasBefore() ? RegisterCodec.decode(layout.getBefore()) : null;
             chunk.open(ChunkSession.joined(grant, counters, before));
             opening.state.opened(opening.result, chunk);
         }
@@ -382,6 +382,10 @@ final class ChunkOpener {
     }
 
     private void again(Opening opening, String why, long ended) {
+        again(opening, why, ended, WAIT_MS);
+    }
+
+    private void again(Opening opening, String why, long ended, long pauseMinMs) {
         LOG.debug("the layout of {} is requested again: {}", opening.state.place, why);
         if (opening.isOver()) {
             fail(opening, new FsException(Errno.EIO, opening.state.place + ": " + why));
@@ -389,7 +393,8 @@ final class ChunkOpener {
         }
         // A quarter of the time so far: a long wait costs few calls.
         long leftMs = (opening.deadlineNs - System.nanoTime()) / 1_000_000;
-        long pauseMs = Math.clamp((config.operationTimeoutMs() - leftMs) / 4, WAIT_MS, WAIT_MAX_MS);
+        long pauseMs =
+                Math.clamp((config.operationTimeoutMs() - leftMs) / 4, pauseMinMs, WAIT_MAX_MS);
         var _ = timer.schedule(() -> ask(List.of(opening), ended), pauseMs, TimeUnit.MILLISECONDS);
     }
 

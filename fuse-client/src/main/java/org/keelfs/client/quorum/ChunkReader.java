@@ -93,6 +93,7 @@ final class ChunkReader {
         private void attempt() {
             try {
                 switch (plan()) {
+                    case ReadPlan.Zeros() when chunk.isClosed() -> reopen();
                     case ReadPlan.Zeros() -> result.complete(empty());
                     case ReadPlan.Ask(var parts) when onlyAvoided(parts) -> {
                         repair.catchUp(chunk);
@@ -206,6 +207,10 @@ final class ChunkReader {
 
         /** Returns whether the caller got the values. */
         private boolean accept(List<RoundDriver<?>> drivers, List<ReadOutcome> outcomes) {
+            if (chunk.isClosed()) {
+                reopen();
+                return false;
+            }
             var values = new ArrayList<ValueRun>();
             NodeId source = chunk.grant().set().nodes().getFirst();
             for (ReadOutcome outcome : outcomes) {

@@ -7,6 +7,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.Place;
 import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.WholeChunk;
 
 /** One chunk of a file: open, absent, or being opened. Guarded by itself. */
 final class ChunkState {
@@ -30,11 +31,37 @@ final class ChunkState {
     @GuardedBy("this")
     private boolean forgotten;
 
+    @GuardedBy("this")
+    private @Nullable WholeChunk closed;
+
     /** When an opening has last asked for this state. */
     volatile long wantedNs = System.nanoTime();
 
-    ChunkState(Place place) {
+    /**
+     * @param closed the chunk as this mount has closed it under its present lease, or null
+     */
+    ChunkState(Place place, @Nullable WholeChunk closed) {
         this.place = place;
+        this.closed = closed;
+    }
+
+    /** Epoch in which this mount has closed the chunk, or 0. */
+    synchronized long closedEpoch() {
+        return closed == null ? 0 : closed.epoch();
+    }
+
+    /**
+     * What this mount knew when it closed the chunk in this epoch, or null. Only one caller gets
+     * it: two sessions in one epoch would not know what the other's writes have missed (R5).
+     */
+    synchronized @Nullable WholeChunk takeClosed(ChunkGrant grant) {
+        WholeChunk whole = closed;
+        closed = null;
+        return whole != null
+                        && whole.chunk().equals(grant.chunk())
+                        && whole.epoch() == grant.epoch()
+                ? whole
+                : null;
     }
 
     /** Whether the chunk is absent or failed to open, and was not asked for since this time. */

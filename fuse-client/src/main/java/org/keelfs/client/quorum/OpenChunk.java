@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -67,6 +68,8 @@ public class OpenChunk {
 
     /** Whether the lease of this chunk is gone. */
     private volatile boolean forgotten;
+
+    private volatile boolean closed;
 
     /** Runs of writes in flight. */
     @GuardedBy("this")
@@ -167,22 +170,19 @@ public class OpenChunk {
         return onTheirWay.values().stream().anyMatch(n -> n.get() > 0);
     }
 
-    /**
-     * Whether the chunk can be closed without loss. If it was written in this epoch, its next use
-     * needs a fresh epoch.
-     */
+    /** Whether the chunk was not used since this time, and waits for no node. */
     boolean isIdle(long sinceNs) {
-        if (usedNs - sinceNs > 0 || awaitsAnswer()) {
-            return false;
-        }
-        synchronized (this) {
-            return !session().inDoubt();
-        }
+        return usedNs - sinceNs <= 0 && !awaitsAnswer();
     }
 
     /** Whether some replica waits for a catch-up. */
     synchronized boolean hasReplicaBehind() {
         return !session().behind().isEmpty();
+    }
+
+    /** Whether this session only reads the chunk, or every replica has all that it has written. */
+    synchronized boolean isWhole() {
+        return grant.mode() == ChunkGrant.Mode.READ || session().handOver() != null;
     }
 
     /** Heap of this chunk, in units of a chunk without missed runs. */
@@ -191,15 +191,27 @@ public class OpenChunk {
     }
 
     /**
-     * Ends all writes of this session in the epoch. Returns what the session may hand over later,
-     * or null.
+     * Ends the use of this object, unless a write is in flight or in doubt.
+     *
+     * @param ifWhole gets the chunk if every replica has all that this session has written
+     * @return whether it is closed
      */
-    synchronized @Nullable WholeChunk close() {
-        WholeChunk whole = writing.isEmpty() && !session().inDoubt() ? session().handOver() : null;
-        if (whole != null) {
-            endEpoch();
+    synchronized boolean tryClose(Consumer<WholeChunk> ifWhole) {
+        if (!writing.isEmpty() || session().inDoubt()) {
+            return false;
         }
-        return whole;
+        Optional.ofNullable(session().handOver()).ifPresent(ifWhole);
+        endEpoch();
+        closed = true;
+        return true;
+    }
+
+    /**
+     * Whether another object may write in this epoch now. This one does not know what those writes
+     * have missed, so its reads do not count (R5).
+     */
+    boolean isClosed() {
+        return closed;
     }
 
     /** The lease is gone. A failed write is never repeated under another lease (R6). */
