@@ -21,8 +21,8 @@ jvm_part() {
 }
 
 # jvm_flags PART: sets JVM_FLAGS and the locale for a daemon, for `up` or for other commands (cli). Heaps are small:
-# file contents are in direct memory and in RocksDB. A heap grows only for live objects: at a fixed size, garbage would
-# make all of it resident. The words of KEELFS_JVM_FLAGS come last.
+# file contents are in direct memory and in RocksDB. The daemons keep garbage from filling their heaps
+# (docs/decisions/0122). The words of KEELFS_JVM_FLAGS come last.
 jvm_flags() {
     # By the locale, Java decodes its arguments and file names. In that of cron (C), "ä" and "ö" would be the same name.
     export LC_ALL=C.UTF-8
@@ -51,9 +51,9 @@ jvm_flags() {
         # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
         mount)
-            JVM_FLAGS+=(-Xms128m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
+            JVM_FLAGS+=(-Xms96m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
                 # The young generation is always resident. The old one needs room for millions of small objects.
-                -Xmn48m)
+                -Xmn40m)
             ;;
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;

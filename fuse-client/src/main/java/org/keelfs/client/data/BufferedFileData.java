@@ -3,9 +3,11 @@ package org.keelfs.client.data;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -38,7 +40,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      * Files with sectors in memory, clean or dirty. Each takes about 1 kB of heap besides its
      * sectors. Above this limit clean files are dropped, in no order.
      */
-    private static final int FILES_MAX = 16_384;
+    private static final int FILES_MAX = 8_192;
 
     /**
      * Callers wait this much longer than quorum operations. So a failure arrives with its reason.
@@ -49,9 +51,11 @@ public final class BufferedFileData implements FileData, AutoCloseable {
      * Encrypted runs in flight: three times the sender's window, for replicas that are slow to take
      * theirs.
      */
-    private static final long CIPHERTEXT_BYTES_MAX = 48L << 20;
+    private static final long CIPHERTEXT_BYTES_MAX = 24L << 20;
 
     private final ConcurrentHashMap<InodeId, FilePages> files = new ConcurrentHashMap<>();
+    private final Set<FilePages> dirtyFiles = ConcurrentHashMap.newKeySet();
+    private final DataConfig config;
     private final DataParts parts;
     private final ChunkIo io;
     private final Semaphore room;
@@ -82,6 +86,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
             Predicate<InodeId> placeable,
             Executor workers,
             ScheduledExecutorService timer) {
+        this.config = config;
         this.io = io;
         var pool = new FramePool(config.framesMax());
         this.parts =
@@ -102,7 +107,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.readAhead =
                 new ReadAhead(Math.min(config.readAheadBytesMax(), config.cleanBytesMax() / 4));
         var sender = new RunSender(parts, room, statistics);
-        this.flusher = new Flusher(parts, sender, files.values(), placeable, config.dirtyAgeMs());
+        this.flusher = new Flusher(parts, sender, dirtyFiles, placeable, config.dirtyAgeMs());
         this.writeBuffer = new WriteBuffer(parts, fetcher, flusher, room, config.dirtyFramesMax());
         var chunks = new ChunkMap(parts);
         this.eraser = new RangeEraser(parts, chunks, fetcher, writeBuffer, room);
@@ -201,7 +206,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
-    public CompletableFuture<?> fetchAhead(Map<InodeId, Long> sizes) {
+    public CompletableFuture<?> fetchAhead(Map<InodeId, Long> all) {
+        var sizes = new LinkedHashMap<>(all);
+        sizes.entrySet().removeIf(file -> isInMemory(file.getKey(), file.getValue()));
         List<ChunkIo.Want> wants =
                 sizes.keySet().stream()
                         .filter(inode -> io.known(inode, 0, ChunkIo.Use.READ) == null)
@@ -210,6 +217,17 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         CompletableFuture<?> opened =
                 wants.isEmpty() ? CompletableFuture.completedFuture(null) : io.open(wants);
         return opened.exceptionally(_ -> null).thenCompose(_ -> fetchOpened(sizes));
+    }
+
+    private boolean isInMemory(InodeId inode, long size) {
+        FilePages file = files.get(inode);
+        if (file == null || file.parked) {
+            return false;
+        }
+        long end = RunSplitter.placeEnd(size);
+        try (var _ = file.lock.hold()) {
+            return file.firstMissing(0, end) == end;
+        }
     }
 
     private CompletableFuture<Void> fetchOpened(Map<InodeId, Long> sizes) {
@@ -519,6 +537,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         flusher.onTick();
         bound();
         parts.cache().bound();
+        long framesBytes = (long) parts.pool().residentCount() * RunSplitter.SECTOR;
+        parts.cache().resize(config.framesBeside(SystemMemory.residentBytes() - framesBytes));
     }
 
     private FilePages pages(InodeId inode) {
@@ -530,7 +550,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
         return known != null
                 ? known
-                : files.computeIfAbsent(inode, id -> new FilePages(id, parts.pool()));
+                : files.computeIfAbsent(inode, id -> new FilePages(id, parts.pool(), dirtyFiles));
     }
 
     private long deadline() {

@@ -1,20 +1,23 @@
 package org.keelfs.client.data;
 
+import java.nio.ByteBuffer;
 import java.util.LinkedHashMap;
+import java.util.function.Supplier;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.crypto.ChunkKey;
 import org.keelfs.crypto.MasterKey;
-import org.keelfs.model.ChunkId;
 
-/** Makes the keys of new chunks, and keeps the decrypted keys of chunks in use. Thread-safe. */
+/**
+ * Makes the keys of new chunks, and keeps the decrypted keys of the last used chunks. Thread-safe.
+ */
 final class ChunkKeys {
-    /** As many as a mount has open chunks. About 400 bytes each. */
-    private static final int KEYS_MAX = 16_384;
+    /** About 400 bytes each. A missing key costs some microseconds. */
+    private static final int KEYS_MAX = 2 * Flusher.SENDING_FILES_MAX;
 
     private final MasterKey master;
 
-    /** The least recently used key comes first. Guarded by this. */
-    private final LinkedHashMap<ChunkId, ChunkKey> keys = new LinkedHashMap<>(16, 0.75f, true);
+    /** By their wrapped bytes. The least recently used key comes first. Guarded by this. */
+    private final LinkedHashMap<ByteBuffer, ChunkKey> keys = new LinkedHashMap<>(16, 0.75f, true);
 
     ChunkKeys(MasterKey master) {
         this.master = master;
@@ -22,12 +25,19 @@ final class ChunkKeys {
 
     /** A random key, encrypted for the metadata server. */
     byte[] newWrapped() {
-        return master.wrap(ChunkKey.random());
+        ChunkKey key = ChunkKey.random();
+        byte[] wrapped = master.wrap(key);
+        var _ = remembered(wrapped, () -> key);
+        return wrapped;
     }
 
     /** The key of a chunk. EIO when it belongs to another volume. */
-    synchronized ChunkKey of(OpenChunk chunk) {
-        ChunkKey key = keys.computeIfAbsent(chunk.id(), _ -> master.unwrap(chunk.wrappedKey()));
+    ChunkKey of(OpenChunk chunk) {
+        return remembered(chunk.wrappedKey(), () -> master.unwrap(chunk.wrappedKey()));
+    }
+
+    private synchronized ChunkKey remembered(byte[] wrapped, Supplier<ChunkKey> missing) {
+        ChunkKey key = keys.computeIfAbsent(ByteBuffer.wrap(wrapped), _ -> missing.get());
         if (keys.size() > KEYS_MAX) {
             keys.pollFirstEntry();
         }

@@ -23,6 +23,9 @@ final class CleanCache {
     /** Pause between attempts while every frame is dirty or in flight. */
     private static final long RETRY_NS = 1_000_000;
 
+    /** 16 MiB. */
+    private static final int SHRINK_FRAMES_MAX = 4_096;
+
     private final FramePool pool;
 
     @GuardedBy("this")
@@ -89,6 +92,19 @@ final class CleanCache {
             }
             give(freed);
         }
+    }
+
+    /**
+     * Changes the number of frames that may take memory. It falls by {@link #SHRINK_FRAMES_MAX} at
+     * most, so that callers of {@link #take} need not wait for a long eviction.
+     */
+    void resize(int frames) {
+        int limit = Math.max(frames, pool.residentCount() - SHRINK_FRAMES_MAX);
+        int surplus = pool.usedCount() - limit;
+        if (surplus > 0) {
+            evict(surplus);
+        }
+        pool.limit(limit);
     }
 
     /** Returns the number of blocks that are left. */

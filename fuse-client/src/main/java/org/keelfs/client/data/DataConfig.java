@@ -7,7 +7,7 @@ import org.keelfs.model.SectorRun;
  *
  * @param chunkBytes of the volume; a multiple of 1 MiB
  * @param dirtyBytesMax bytes that wait for write-back; above it writers wait
- * @param cleanBytesMax further bytes for clean decrypted sectors
+ * @param cleanBytesMax further bytes for clean decrypted sectors; see {@link #framesBeside}
  * @param dirtyAgeMs age at which dirty bytes are sent, so that they are durable within 5 s
  * @param readAheadBytesMax of one sequential reader
  * @param operationTimeoutMs after which an operation ends with EIO
@@ -21,6 +21,14 @@ public record DataConfig(
         long operationTimeoutMs) {
     /** Usual value of {@link #readAheadBytesMax}. */
     public static final long READ_AHEAD_BYTES_MAX = 8L << 20;
+
+    /**
+     * Memory of a mount besides its sectors: the JVM, network buffers, and some thousand inodes.
+     */
+    private static final long OTHER_BYTES = 240L << 20;
+
+    /** The clean cache keeps this much in any case: the read-ahead of two readers. */
+    private static final long CLEAN_BYTES_MIN = 2 * READ_AHEAD_BYTES_MAX;
 
     public DataConfig {
         if (chunkBytes < 1 << 20 || chunkBytes % (1 << 20) != 0) {
@@ -36,6 +44,20 @@ public record DataConfig(
     }
 
     int framesMax() {
-        return Math.toIntExact((dirtyBytesMax + cleanBytesMax) / SectorRun.SECTOR_BYTES);
+        return framesBeside(0);
+    }
+
+    /**
+     * Frames that may take memory while the rest of the process takes this many bytes. The clean
+     * cache makes room for a heap that has grown, so the process keeps its size. The kernel caches
+     * most sectors too, but only the mount has leases.
+     */
+    int framesBeside(long otherBytes) {
+        long cleanBytes =
+                Math.clamp(
+                        cleanBytesMax + OTHER_BYTES - otherBytes,
+                        Math.min(CLEAN_BYTES_MIN, cleanBytesMax),
+                        cleanBytesMax);
+        return Math.toIntExact((dirtyBytesMax + cleanBytes) / SectorRun.SECTOR_BYTES);
     }
 }

@@ -71,13 +71,17 @@ final class FilePages {
 
     private final FramePool pool;
 
+    /** The files of the mount that have {@link #dirtyBlocks}. */
+    private final Set<FilePages> dirtyFiles;
+
     /**
      * The last used block, if it still belongs to {@link #blocks}. The next access is often there
      * too.
      */
     private @Nullable PageBlock lastBlock;
 
-    FilePages(InodeId inode, FramePool pool) {
+    FilePages(InodeId inode, FramePool pool, Set<FilePages> dirtyFiles) {
+        this.dirtyFiles = dirtyFiles;
         this.inode = inode;
         this.pool = pool;
     }
@@ -297,6 +301,7 @@ final class FilePages {
         if (block.dirty == 0) {
             if (dirtyBlocks.isEmpty()) {
                 schedule.dirtySinceNs = System.nanoTime();
+                dirtyFiles.add(this);
             }
             dirtyBlocks.put(block.number, block);
         }
@@ -442,8 +447,8 @@ final class FilePages {
     }
 
     private void settle(PageBlock block) {
-        if (block.dirty == 0) {
-            dirtyBlocks.remove(block.number, block);
+        if (block.dirty == 0 && dirtyBlocks.remove(block.number, block) && dirtyBlocks.isEmpty()) {
+            dirtyFiles.remove(this);
         }
         if (block.isEmpty()) {
             blocks.remove(block.number, block);

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +42,15 @@ final class Flusher {
     private static final int FILES_MAX = 512;
 
     /**
+     * Files that the background sends at a time. Each takes 8 kB of heap meanwhile, and more of
+     * them would only wait for the nodes.
+     */
+    static final int SENDING_FILES_MAX = 2 * FILES_MAX;
+
+    /** Files that take longer no longer count as being sent: their nodes may be silent. */
+    private static final long SENDING_MS = 1_000;
+
+    /**
      * Longest pause between background attempts after a failure. There are several attempts within
      * the time of one operation.
      */
@@ -50,26 +60,28 @@ final class Flusher {
 
     private final DataParts parts;
     private final RunSender sender;
-    private final Collection<FilePages> files;
+    private final Collection<FilePages> dirtyFiles;
     private final Predicate<InodeId> placeable;
     private final long ageNs;
 
     private final Semaphore early = new Semaphore(EARLY_TASKS_MAX, true);
+    private final Semaphore sending = new Semaphore(SENDING_FILES_MAX);
     private final AtomicBoolean sweeping = new AtomicBoolean();
     private final Set<InodeId> flushed = ConcurrentHashMap.newKeySet();
 
     /**
+     * @param dirtyFiles the files with dirty sectors, at any time
      * @param placeable see {@link BufferedFileData}
      */
     Flusher(
             DataParts parts,
             RunSender sender,
-            Collection<FilePages> files,
+            Collection<FilePages> dirtyFiles,
             Predicate<InodeId> placeable,
             long ageMs) {
         this.parts = parts;
         this.sender = sender;
-        this.files = files;
+        this.dirtyFiles = dirtyFiles;
         this.placeable = placeable;
         this.ageNs = ageMs * 1_000_000;
     }
@@ -131,12 +143,8 @@ final class Flusher {
         try {
             long nowNs = System.nanoTime();
             var due = new ArrayList<FilePages>();
-            for (FilePages file : files) {
-                // Most files are clean. This look takes no lock: the next sweep finds what it
-                // misses.
-                if (!file.dirtyBlocks.isEmpty()
-                        && placeable.test(file.inode)
-                        && takeIfDue(file, olderThanNs, nowNs)) {
+            for (FilePages file : dirtyFiles) {
+                if (placeable.test(file.inode) && takeIfDue(file, olderThanNs, nowNs)) {
                     due.add(file);
                     if (due.size() == FILES_MAX) {
                         startInBackground(due);
@@ -189,8 +197,14 @@ final class Flusher {
         }
     }
 
+    /** Waits while too many files are being sent. */
     private void startInBackground(List<FilePages> due) {
-        parts.workers().execute(() -> Waits.forget(flushInBackground(due)));
+        sending.acquireUninterruptibly(due.size());
+        Waits.forget(
+                CompletableFuture.completedFuture(due)
+                        .thenComposeAsync(this::flushInBackground, parts.workers())
+                        .orTimeout(SENDING_MS, TimeUnit.MILLISECONDS)
+                        .whenComplete((_, _) -> sending.release(due.size())));
     }
 
     /** The part of a background flush that belongs to one file. */
@@ -201,7 +215,7 @@ final class Flusher {
      * One call gets the layouts of all files. Then each file is on its own: the nodes of another
      * one may be silent.
      */
-    private CompletableFuture<?> flushInBackground(List<FilePages> due) {
+    private CompletableFuture<Void> flushInBackground(List<FilePages> due) {
         var ops = new ArrayList<FlushOp>();
         var collected = new ArrayList<FileFlush>(due.size());
         for (FilePages file : due) {
@@ -334,7 +348,7 @@ final class Flusher {
 
     /** If a file still waits because the nodes are full, their answer. Otherwise null. */
     @Nullable FsException noSpace() {
-        for (FilePages file : files) {
+        for (FilePages file : dirtyFiles) {
             FsException failure = file.schedule.failure;
             if (failure != null && failure.errno() == Errno.ENOSPC) {
                 return failure;

@@ -8,7 +8,7 @@ import org.keelfs.buffer.BufferPool;
 
 /**
  * Off-heap frames of one sector each, identified by number. Memory is allocated when it is first
- * needed. Thread-safe.
+ * needed, and goes back to the system above a {@link #limit}. Thread-safe.
  */
 final class FramePool {
     private static final int SECTOR = RunSplitter.SECTOR;
@@ -32,6 +32,14 @@ final class FramePool {
     @GuardedBy("this")
     private int freeCount;
 
+    /** The first entries of {@link #free} have no memory, until they are used again. */
+    @GuardedBy("this")
+    private int releasedCount;
+
+    /** Frames that may be handed out at a time. */
+    @GuardedBy("this")
+    private int limit;
+
     /** The frames in {@link #free}. A frame in it twice would soon belong to two files. */
     @GuardedBy("this")
     private final BitSet isFree = new BitSet();
@@ -41,6 +49,7 @@ final class FramePool {
         this.framesMax = slabMax << SLAB_SHIFT;
         this.slabs = new ByteBuffer[slabMax];
         this.free = new int[framesMax];
+        this.limit = framesMax;
     }
 
     int framesMax() {
@@ -52,15 +61,48 @@ final class FramePool {
         return (slabCount << SLAB_SHIFT) - freeCount;
     }
 
+    /** Number of frames that take memory, handed out or not. */
+    synchronized int residentCount() {
+        return (slabCount << SLAB_SHIFT) - releasedCount;
+    }
+
+    /**
+     * Hands out no more than this many frames from now on, and releases the memory of free frames
+     * above them.
+     *
+     * @param frames {@link #framesMax} at most
+     */
+    void limit(int frames) {
+        synchronized (this) {
+            limit = frames;
+        }
+        boolean more = true;
+        while (more) {
+            more = releaseOne();
+        }
+    }
+
+    /** One frame at a time, because event loops need the lock too. */
+    private synchronized boolean releaseOne() {
+        boolean released =
+                residentCount() > limit
+                        && releasedCount < freeCount
+                        && SystemMemory.release(
+                                slab(free[releasedCount]), at(free[releasedCount]), SECTOR);
+        releasedCount += released ? 1 : 0;
+        return released;
+    }
+
     /** Fills {@code into[0, count)}. Returns false and takes nothing when fewer frames are free. */
     synchronized boolean take(int[] into, int count) {
-        while (freeCount < count && slabCount < slabs.length) {
-            grow();
-        }
-        if (freeCount < count) {
+        if (usedCount() + count > limit) {
             return false;
         }
+        while (freeCount < count) {
+            grow();
+        }
         freeCount -= count;
+        releasedCount = Math.min(releasedCount, freeCount);
         // Frames that were returned last go first: they are still in the processor's caches.
         for (int i = 0; i < count; i++) {
             into[i] = free[freeCount + count - 1 - i];
@@ -71,7 +113,8 @@ final class FramePool {
 
     @GuardedBy("this")
     private void grow() {
-        slabs[slabCount] = ByteBuffer.allocateDirect(SLAB_FRAMES * SECTOR);
+        slabs[slabCount] =
+                ByteBuffer.allocateDirect((SLAB_FRAMES + 1) * SECTOR).alignedSlice(SECTOR);
         int first = slabCount << SLAB_SHIFT;
         slabCount++;
         for (int i = SLAB_FRAMES - 1; i >= 0; i--) {

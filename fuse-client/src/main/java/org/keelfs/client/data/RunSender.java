@@ -35,7 +35,7 @@ final class RunSender {
      * Sectors of one file in flight. Each file has a window of its own: when its nodes are silent,
      * others go on. {@link DataParts#ciphertexts} limits all files together.
      */
-    static final int WINDOW_SECTORS = 16 * RunSplitter.RUN_SECTORS_MAX;
+    static final int WINDOW_SECTORS = 8 * RunSplitter.RUN_SECTORS_MAX;
 
     /**
      * So few sectors are sent in one frame. With more, the nodes should work while the rest is

@@ -19,13 +19,14 @@ public record MountConfig(
         @Setting(doc = "Directory for the identity of this mount and its lock") Path stateDir,
         @Setting(
                         doc = "Bytes that may wait for write-back; writers wait above it",
-                        value = "134217728",
+                        value = "67108864",
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long writeBufferBytes,
         @Setting(
-                        doc = "Bytes of decrypted sectors kept for reading",
-                        value = "134217728",
+                        doc =
+                                "Bytes of decrypted sectors kept for reading; fewer while the rest of the process takes over 240 MiB",
+                        value = "201326592",
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long cleanCacheBytes,

@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.StampedLock;
 
@@ -29,10 +28,10 @@ final class KernelPages {
     private volatile long fillsAtWrite = -1;
 
     /** Handles through which the kernel may keep pages. */
-    private final AtomicInteger cachedHandles = new AtomicInteger();
+    private volatile int cachedHandles;
 
     /** Handles for writing past the pages. */
-    private final AtomicInteger directWriters = new AtomicInteger();
+    private volatile int directWriters;
 
     private volatile boolean mapped;
 
@@ -46,11 +45,11 @@ final class KernelPages {
         mapped &= othersAreOpen;
     }
 
-    private void count(boolean writable, boolean cached, int handles) {
+    private synchronized void count(boolean writable, boolean cached, int handles) {
         if (cached) {
-            cachedHandles.addAndGet(handles);
+            cachedHandles += handles;
         } else if (writable) {
-            directWriters.addAndGet(handles);
+            directWriters += handles;
         }
     }
 
@@ -61,7 +60,7 @@ final class KernelPages {
      * mm/filemap.c).
      */
     boolean areWrittenPast() {
-        return directWriters.get() > 0;
+        return directWriters > 0;
     }
 
     /** A page was filled although no handle is cached, so a program has mapped the file. */
@@ -75,7 +74,7 @@ final class KernelPages {
 
     /** Whether the kernel may have pages of the file, now or soon. */
     boolean mayExist() {
-        return mapped || cachedHandles.get() > 0;
+        return mapped || cachedHandles > 0;
     }
 
     /** Number of fills that have begun. */

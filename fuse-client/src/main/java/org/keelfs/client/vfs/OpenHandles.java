@@ -1,32 +1,29 @@
 package org.keelfs.client.vfs;
 
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
-
 /**
  * Number of open handles of an inode, and the pin at the server that keeps an inode without a name.
  * Thread-safe without the file's lock: a recall must pin an open file, and a thread with this lock
  * may be waiting for the recall.
  */
 final class OpenHandles {
-    private final AtomicInteger all = new AtomicInteger();
-    private final AtomicInteger writable = new AtomicInteger();
-    private final AtomicBoolean pinned = new AtomicBoolean();
+    private volatile int all;
+    private volatile int writable;
+    private volatile boolean pinned;
     private volatile boolean pinAcknowledged;
     private volatile boolean gone;
 
-    void onOpen(boolean forWriting) {
-        all.incrementAndGet();
+    synchronized void onOpen(boolean forWriting) {
+        all++;
         if (forWriting) {
-            writable.incrementAndGet();
+            writable++;
         }
     }
 
     /** Whether this was the last handle of a pinned inode, which the caller must now unpin. */
-    boolean onRelease(boolean forWriting) {
-        all.decrementAndGet();
+    synchronized boolean onRelease(boolean forWriting) {
+        all--;
         if (forWriting) {
-            writable.decrementAndGet();
+            writable--;
         }
         boolean unpin = !isOpen() && isPinned();
         if (unpin) {
@@ -36,20 +33,20 @@ final class OpenHandles {
     }
 
     boolean isOpen() {
-        return all.get() > 0;
+        return all > 0;
     }
 
     boolean isOpenForWriting() {
-        return writable.get() > 0;
+        return writable > 0;
     }
 
     boolean isPinned() {
-        return pinned.get();
+        return pinned;
     }
 
-    void pinned(boolean nowPinned) {
+    synchronized void pinned(boolean nowPinned) {
         pinAcknowledged = false;
-        pinned.set(nowPinned);
+        pinned = nowPinned;
     }
 
     /** Whether the server may have no pin. Then pin the inode again before its name is removed. */
@@ -63,23 +60,20 @@ final class OpenHandles {
     }
 
     /** The server has the pin. */
-    void pinAcknowledged() {
-        pinAcknowledged = pinned.get();
+    synchronized void pinAcknowledged() {
+        pinAcknowledged = pinned;
     }
 
     /**
      * Marks an open inode as pinned. Returns whether the caller must tell the server. Several
      * callers may do so until the server has answered one of them.
      */
-    boolean pinIfOpen() {
+    synchronized boolean pinIfOpen() {
         if (!isOpen() || gone) {
             return false;
         }
-        if (!pinned.compareAndSet(false, true)) {
-            return !pinAcknowledged;
-        }
-        // The last handle may have been closed in between, without seeing the mark.
-        return isOpen() || !pinned.compareAndSet(true, false);
+        pinned = true;
+        return !pinAcknowledged;
     }
 
     /** The inode does not exist any more. */

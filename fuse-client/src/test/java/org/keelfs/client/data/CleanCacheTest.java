@@ -1,8 +1,11 @@
 package org.keelfs.client.data;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
 
@@ -13,7 +16,7 @@ class CleanCacheTest {
     private final CleanCache cache = new CleanCache(pool);
 
     private FilePages written(long inode) {
-        var file = new FilePages(new InodeId(inode), pool);
+        var file = new FilePages(new InodeId(inode), pool, new HashSet<>());
         try (var _ = file.lock.hold()) {
             var _ = file.write(0, 0, ByteBuffer.allocate(4096), 4096, cache.take(1, 0));
             cache.add(file.block(0));
@@ -36,5 +39,21 @@ class CleanCacheTest {
         cache.bound();
         assertEquals(1, cache.size());
         assertEquals(1, Long.bitCount(kept.block(0).present));
+    }
+
+    @Test
+    void aSmallerCacheDropsCleanSectorsOnly() {
+        var files = LongStream.range(0, FILES).mapToObj(this::written).toList();
+        for (FilePages file : files.subList(10, FILES)) {
+            try (var _ = file.lock.hold()) {
+                FlushOp op = file.collect(new RunSplitter(1 << 20), false, 1).getFirst();
+                var _ = file.finish(op, true, new FrameList(0));
+            }
+        }
+        cache.resize(20);
+        assertEquals(20, pool.residentCount());
+        cache.resize(0);
+        assertEquals(10, pool.residentCount());
+        assertTrue(files.subList(0, 10).stream().allMatch(file -> file.isPresent(0)));
     }
 }

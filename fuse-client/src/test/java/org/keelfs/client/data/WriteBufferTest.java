@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
+import java.util.HashSet;
 import java.util.List;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
@@ -56,7 +57,7 @@ class WriteBufferTest {
     void aWriteThatGetsNoMemoryGivesItsRoomBack() {
         WriteBuffer buffer = buffer();
         assertTrue(pool.take(new int[FRAMES], FRAMES));
-        var file = new FilePages(new InodeId(7), pool);
+        var file = new FilePages(new InodeId(7), pool, new HashSet<>());
         var bytes = ByteBuffer.allocate(40_960);
         long overNs = System.nanoTime();
         assertThrows(FsException.class, () -> buffer.put(file, 0, bytes, 0, true, overNs));
