@@ -3,6 +3,7 @@ package org.keelfs.client.cache;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
+import java.util.LinkedHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -17,7 +18,7 @@ import org.keelfs.model.Name;
  */
 public final class MetadataCache {
     /** Names to remember, about 150 bytes each. */
-    private static final int LAST_SEEN_MAX = 50_000;
+    static final int LAST_SEEN_MAX = 50_000;
 
     /** Removed inodes that a program may still have open, about 150 bytes each. */
     private static final int REMOVED_MAX = 1_000;
@@ -51,8 +52,12 @@ public final class MetadataCache {
      */
     private final Cache<InodeId, Integer> extras;
 
-    /** Where an inode was last seen. */
-    private final Cache<InodeId, LastSeen> lastSeen;
+    /**
+     * Where an inode was last seen, the latest one last. Not a cache of Caffeine: when that is
+     * full, it prefers frequent entries to new ones. But a program that goes through a tree needs
+     * the new ones. Guarded by itself.
+     */
+    private final LinkedHashMap<InodeId, LastSeen> lastSeen = new LinkedHashMap<>(16, 0.75f, true);
 
     private final Cache<InodeId, Attributes> removed;
 
@@ -73,7 +78,7 @@ public final class MetadataCache {
                         .evictionListener((inode, _, _) -> dropExtras(inode))
                         .executor(Runnable::run)
                         .build();
-        this.lastSeen = bounded(LAST_SEEN_MAX).build();
+
         this.removed = bounded(REMOVED_MAX).build();
         this.directories =
                 bounded(directoriesMax)
@@ -152,11 +157,18 @@ public final class MetadataCache {
     }
 
     public void sawAt(InodeId inode, InodeId parent, Name name) {
-        lastSeen.put(inode, new LastSeen(parent, name));
+        synchronized (lastSeen) {
+            lastSeen.put(inode, new LastSeen(parent, name));
+            if (lastSeen.size() > LAST_SEEN_MAX) {
+                lastSeen.pollFirstEntry();
+            }
+        }
     }
 
     public @Nullable LastSeen lastSeen(InodeId inode) {
-        return lastSeen.getIfPresent(inode);
+        synchronized (lastSeen) {
+            return lastSeen.get(inode);
+        }
     }
 
     /**
@@ -170,10 +182,10 @@ public final class MetadataCache {
     /** Path of an inode within the volume, or its number when no name is remembered. */
     public String path(InodeId inode) {
         String path = "";
-        LastSeen seen = lastSeen.getIfPresent(inode);
+        LastSeen seen = lastSeen(inode);
         for (int depth = 0; seen != null && depth < DEPTH_MAX; depth++) {
             path = "/" + seen.name + path;
-            seen = lastSeen.getIfPresent(seen.parent);
+            seen = lastSeen(seen.parent);
         }
         return path.isEmpty() ? inode.toString() : path;
     }

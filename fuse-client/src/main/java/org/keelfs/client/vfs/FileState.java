@@ -98,6 +98,12 @@ final class FileState implements AutoCloseable {
         return file;
     }
 
+    /** See {@link OwnedFile#isMadeHere}. Any thread. */
+    boolean isMadeHere() {
+        OwnedFile file = owned;
+        return file != null && file.isMadeHere;
+    }
+
     /** Bytes that arrive after the loss of their lease must not be written under the next one. */
     void checkStillOwned(OwnedFile file, FileData data) {
         if (!file.equals(owned)) {

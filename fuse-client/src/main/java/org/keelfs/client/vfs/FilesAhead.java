@@ -198,8 +198,14 @@ final class FilesAhead {
                 && attributes.size() <= FILE_BYTES_MAX;
     }
 
-    /** Uses the READ lease. Null for a file in use, which needs no read-ahead. */
+    /**
+     * Uses the READ lease. Null for a file in use, which needs no read-ahead. Null also for another
+     * mount's file under WRITE: a wrong guess would take its epoch over, and that costs a forced
+     * write.
+     */
     private @Nullable LeaseUse use(InodeId inode) {
-        return states.ifPresent(inode) == null ? leases.tryUse(inode, LeaseMode.READ, false) : null;
+        FileState state = states.ifPresent(inode);
+        boolean atRest = state == null || (state.isMadeHere() && !state.handles.isOpen());
+        return atRest ? leases.tryUse(inode, LeaseMode.READ, false) : null;
     }
 }

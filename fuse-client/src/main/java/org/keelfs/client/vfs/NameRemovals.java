@@ -108,7 +108,7 @@ final class NameRemovals {
             boolean mayBeLookedUp =
                     command.command() instanceof RenameCommand
                             || kept.hasMissed()
-                            || !isMadeHere(locked);
+                            || !locked.isMadeHere();
             boolean keeps = mayKeep(victim) && mayBeLookedUp;
             boolean staysOpen = keeps || locked.handles.isOpen();
             boolean pinsNow = staysOpen && locked.handles.isPinUncertain();
@@ -151,12 +151,7 @@ final class NameRemovals {
      */
     private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
         boolean unsent = data.isDirty(victim.inode()) || state.hasUnsent();
-        return unsent && !isMadeHere(state);
-    }
-
-    private static boolean isMadeHere(FileState state) {
-        OwnedFile file = state.ownedOrNull();
-        return file != null && file.isMadeHere;
+        return unsent && !state.isMadeHere();
     }
 
     private void onRemovedLocally(Attributes victim, CommandOutcome outcome) {

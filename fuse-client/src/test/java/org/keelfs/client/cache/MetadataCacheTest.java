@@ -33,6 +33,18 @@ final class MetadataCacheTest {
         return directory;
     }
 
+    /** A listing shows many names before a program opens the first one. */
+    @Test
+    void theLatestNamesAreRememberedWhenThereAreTooMany() {
+        int all = MetadataCache.LAST_SEEN_MAX + 5_000;
+        for (int i = 0; i < all; i++) {
+            cache.sawAt(new InodeId(100 + i), new InodeId(1), Name.of("n" + i));
+        }
+        for (int i = 0; i < all; i++) {
+            assertEquals(i >= 5_000, cache.lastSeen(new InodeId(100 + i)) != null, "n" + i);
+        }
+    }
+
     @Test
     void aWalkOverLargeDirectoriesKeepsABoundedNumberOfEntries() {
         for (int i = 1; i <= 40; i++) {
