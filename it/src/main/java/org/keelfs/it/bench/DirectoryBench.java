@@ -108,8 +108,9 @@ public final class DirectoryBench {
                 new Named("write 1 MiB, fsync at the end", "MiB/s", this::sequentialWrite),
                 new Named("read 1 MiB, at another mount", "MiB/s", this::readElsewhere),
                 new Named("read 1 MiB, cached by the mount", "MiB/s", this::sequentialRead),
-                new Named("read 4 KiB random, O_DIRECT", "1/s", d -> randomRead(d, 1)),
-                new Named("read 4 KiB random, 4 jobs", "1/s", d -> randomRead(d, 4)),
+                new Named("read 4 KiB random, at another mount", "1/s", this::randomReadElsewhere),
+                new Named("the same, cached by the mount", "1/s", d -> randomRead(d, 1)),
+                new Named("the same, 4 jobs", "1/s", d -> randomRead(d, 4)),
                 new Named("write 4 KiB random, fdatasync each", "1/s", this::syncedWrite),
                 new Named("sqlite, synchronous=full", "tx/s", DirectoryBench::sqlite),
                 new Named("create 4 KiB files", "1/s", DirectoryBench::create),
@@ -143,8 +144,10 @@ public final class DirectoryBench {
         System.out.println(head);
         for (Named named : workloads()) {
             Map<String, List<Double>> rates = new LinkedHashMap<>();
+            var order = List.copyOf(directories.entrySet());
             for (int round = 0; round < rounds; round++) {
-                for (var d : directories.entrySet()) {
+                // The late work of one system slows down the next one. So the order changes.
+                for (var d : round % 2 == 0 ? order : order.reversed()) {
                     rates.computeIfAbsent(d.getKey(), l -> new ArrayList<>())
                             .add(run(named, d.getKey(), d.getValue()));
                 }
@@ -215,6 +218,14 @@ public final class DirectoryBench {
     private double readElsewhere(Path d) throws IOException {
         double _ = sequentialWrite(d);
         return sequentialRead(elsewhere.getOrDefault(d, d));
+    }
+
+    /** No cache has the bytes: fio reads each block once. */
+    private double randomReadElsewhere(Path d) throws IOException {
+        double _ = sequentialWrite(d);
+        dropCaches();
+        String options = "--rw=randread --bs=4k --direct=1 --runtime=" + SECONDS;
+        return fio(elsewhere.getOrDefault(d, d), options).at("/read/iops").asDouble();
     }
 
     private double randomRead(Path d, int jobs) throws IOException {
