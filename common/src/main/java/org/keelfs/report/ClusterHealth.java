@@ -55,10 +55,10 @@ public record ClusterHealth(StatusReply status) {
                     .formatted(status.getChunks());
         }
         if (status.getShortChunksCount() == 0) {
-            return "all %,d chunks have all of their replicas; %s may have missed writes, %s"
+            return "%s may have missed writes to some of the %,d chunks, %s"
                     .formatted(
-                            status.getChunks(),
                             String.join(", ", catchingUp()),
+                            status.getChunks(),
                             status.getHealingPaused()
                                     ? "and healing is paused"
                                     : "and the replicas are being compared");

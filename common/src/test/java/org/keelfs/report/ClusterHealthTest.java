@@ -38,7 +38,7 @@ final class ClusterHealthTest {
         status.addNodes(NodeStatus.newBuilder().setNode(2).setName("n2").setCatchingUp(true));
         assertFalse(health().isHealthy());
         assertEquals(
-                "all 90,000 chunks have all of their replicas; n2 may have missed writes, and the"
+                "n2 may have missed writes to some of the 90,000 chunks, and the"
                         + " replicas are being compared",
                 health().summary());
         status.setChunks(0);

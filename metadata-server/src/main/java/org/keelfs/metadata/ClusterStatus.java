@@ -150,7 +150,7 @@ final class ClusterStatus {
                 .setTotalBytes(report.totalBytes())
                 .setFreeBytes(report.freeBytes())
                 .setChunks(report.chunks())
-                .setBytesPerSecond(node.bytesPerSecond())
+                .setBytesPerSecond(alive ? node.bytesPerSecond() : 0)
                 .setSyncP50Us(node.recentSyncs().quantileNs(0.5) / 1_000)
                 .setSyncP99Us(node.recentSyncs().quantileNs(0.99) / 1_000)
                 .setClockAheadMs(node.clock().aheadMs())
