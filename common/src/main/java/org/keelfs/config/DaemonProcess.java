@@ -60,13 +60,13 @@ public final class DaemonProcess {
 
     /**
      * Makes this process a daemon. Files that it creates from now on are readable by their owner
-     * only. Its heap stays near the size of its live objects.
+     * only.
      *
      * @param store directory of the process; made private if it exists
      */
     public static void start(Path store) {
         int _ = call("umask", PRIVATE_UMASK);
-        OldGeneration.watch();
+
         if (Files.isDirectory(store)) {
             try {
                 Files.setPosixFilePermissions(store, PosixFilePermissions.fromString("rwx------"));

@@ -10,7 +10,7 @@ import java.util.concurrent.locks.LockSupport;
  * parallel collector of JDK 25 first let it grow to the limit of the heap. That limit has to be far
  * above the usual need, so garbage would take most of the resident memory (decision 0122).
  */
-final class OldGeneration {
+public final class OldGeneration {
     /** Growth that is always allowed. Less would mean many collections for little memory. */
     private static final long GROWTH_BYTES_MIN = 32 << 20;
 
@@ -18,12 +18,8 @@ final class OldGeneration {
 
     private OldGeneration() {}
 
-    /** Looks at the heap every second, on a thread of its own, until the process ends. */
-    static void watch() {
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::run);
-    }
-
-    private static void run() {
+    /** Looks at the heap every second. Never returns: a daemon thread runs it. */
+    public static void watch() {
         long liveBytes = 0;
         while (true) {
             LockSupport.parkNanos(LOOK_NS);

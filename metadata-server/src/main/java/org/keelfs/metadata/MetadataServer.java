@@ -5,6 +5,7 @@ import java.util.concurrent.CountDownLatch;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Daemon;
 import org.keelfs.config.DaemonProcess;
+import org.keelfs.config.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +30,7 @@ public final class MetadataServer implements Daemon {
     public int run(Path file) throws Exception {
         MetadataConfig config = ConfigFile.load(file, MetadataConfig.class);
         DaemonProcess.start(config.dataDir());
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         CountDownLatch stop = new CountDownLatch(1);
         CountDownLatch stopped = new CountDownLatch(1);
         Thread hook =

@@ -9,6 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Daemon;
 import org.keelfs.config.DaemonProcess;
+import org.keelfs.config.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +42,7 @@ public final class StorageNode implements Daemon {
     public int run(Path configFile) throws Exception {
         var config = ConfigFile.load(configFile, StorageNodeConfig.class);
         DaemonProcess.start(config.dataDir());
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         var stop = new CountDownLatch(1);
         var stopped = new CountDownLatch(1);
         var failure = new AtomicReference<@Nullable Throwable>();

@@ -9,6 +9,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.config.DaemonProcess;
+import org.keelfs.config.OldGeneration;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -56,6 +57,7 @@ public final class Mount {
      */
     public static int run(MountConfig config, Path dir, Runnable onReady) {
         DaemonProcess.start(config.stateDir());
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         var options =
                 new MountOptions(
                         "keelfs:" + config.volume(),
