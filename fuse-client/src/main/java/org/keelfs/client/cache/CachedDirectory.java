@@ -109,6 +109,11 @@ public final class CachedDirectory {
         return knownTo == END;
     }
 
+    /** Number of entries, or 0 when the directory is not complete. */
+    public synchronized int completeSize() {
+        return isComplete() ? byPosition.size() : 0;
+    }
+
     /** Whether {@link #find} recognises nearly all absent names. */
     public synchronized boolean knowsAbsences() {
         return isComplete() || names != null;

@@ -8,32 +8,47 @@ public final class Walk {
     /** Files of the first batch. Each further one has twice as many. */
     static final int FIRST = 8;
 
-    static final int FILES_MAX = 64;
+    /** Files of the largest batch. */
+    public static final int FILES_MAX = 64;
 
-    /** Files that were opened one after the other before the first batch. */
+    /** Files that were read one after the other before the first batch. */
     private static final int ROW = 3;
 
     /** The program may leave out files: others have made them, or their names do not fit. */
     private static final int STEP_MAX = 16;
 
+    /** A program that jumps gets all files of a directory up to this size. */
+    static final int ALL_MAX = 1_024;
+
+    /**
+     * It gets them when it has read one file in so many. A file by itself costs as much as five in
+     * a batch. So a wrong guess costs about three times as much as the program's reads so far.
+     */
+    static final int ALL_SHARE = 16;
+
+    private static final int JUMPS_MIN = 4;
+
     private long last;
     private int row;
     private int files;
 
-    /** The next batch begins when the program opens the first file of the last one. */
+    /** The next batch begins when the program reads the first file of the last one. */
     private long next;
 
     private long end;
     private boolean busy;
+    private long jumps;
+    private boolean allTaken;
 
-    /** The program has opened the file at this position. Returns the size of a batch to get now. */
-    public synchronized int onOpened(long position) {
+    /** The program has read the file at this position. Returns the size of a batch to get now. */
+    public synchronized int onRead(long position) {
         if (position == last) {
             return 0;
         }
         boolean goesOn = position > last && position - last <= STEP_MAX;
         last = position;
         if (!goesOn) {
+            jumps++;
             row = 1;
             files = 0;
             next = 0;
@@ -50,13 +65,29 @@ public final class Walk {
         return files;
     }
 
-    /** Whether the program has opened some files in their order. */
+    /**
+     * Whether to get all files now, because the program reads many of them in another order. True
+     * once at most.
+     *
+     * @param entries of the directory; 0 when they are not all known
+     */
+    public synchronized boolean takeAll(int entries) {
+        boolean due =
+                !allTaken
+                        && entries > 0
+                        && entries <= ALL_MAX
+                        && jumps >= Math.max(JUMPS_MIN, entries / ALL_SHARE);
+        allTaken |= due;
+        return due;
+    }
+
+    /** Whether the program has read some files in their order. */
     public synchronized boolean isInRow() {
         return row > ROW;
     }
 
     /**
-     * A program comes from a walk through another directory. Unless files were opened here before,
+     * A program comes from a walk through another directory. Unless files were read here before,
      * its first file begins a full batch.
      */
     public synchronized void onArrived(long position) {

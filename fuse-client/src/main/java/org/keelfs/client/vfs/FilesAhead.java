@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -25,6 +26,7 @@ import org.keelfs.model.InodeId;
  * Gets files before a program asks for them: the bytes of small files, attributes and leases. A
  * program that has used some files of a directory in their order will most likely use the next ones
  * too. The names, places and bytes of many files cost about as many round trips as those of one. A
+ * program that has listed a small directory may use its files in any order, for example by name. A
  * program that goes through a tree does in each directory what it did in the last one. Thread-safe.
  */
 final class FilesAhead {
@@ -38,7 +40,7 @@ final class FilesAhead {
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
-    private final LastWalk opens = new LastWalk();
+    private final LastWalk reads = new LastWalk();
     private final LastWalk changes = new LastWalk();
 
     /** The last thread that used prefetched files. A race costs a wrong guess at most. */
@@ -93,22 +95,27 @@ final class FilesAhead {
                 : new Located(seen.parent(), directory, child.position());
     }
 
-    /** A program has opened a file to read it. Never waits. */
-    void onOpened(Call call, InodeId inode) {
+    /**
+     * A program reads the beginning of a file, and the kernel does not have it. An open(2) would be
+     * too early a sign: the kernel may have the next files too. Never waits.
+     */
+    void onRead(Call call, InodeId inode) {
         Located file = located(inode);
         if (file == null) {
             return;
         }
         Walk walk = file.directory.walk();
-        if (opens.goesOn(call) && !leases.isContended(file.parent)) {
+        if (reads.goesOn(call) && !leases.isContended(file.parent)) {
             walk.onArrived(file.position);
         }
-        int files = walk.onOpened(file.position);
+        int files = walk.onRead(file.position);
         if (walk.isInRow()) {
-            opens.onStep(call);
+            reads.onStep(call);
         }
         if (files > 0) {
             workers.execute(() -> fetch(file.parent, walk, files));
+        } else if (walk.takeAll(file.directory.completeSize())) {
+            workers.execute(() -> fetchAll(file.parent));
         }
     }
 
@@ -165,10 +172,29 @@ final class FilesAhead {
                 walk.onNothing();
             } else {
                 walk.onBatch(next.getFirst().position(), next.getLast().position());
-                fetch(next);
+                var _ = fetch(next);
             }
         } catch (FsException _) {
             walk.onNothing(); // The program will meet the error, if it goes on.
+        }
+    }
+
+    private void fetchAll(InodeId directory) {
+        try {
+            long position = 0;
+            List<Child> next = following(directory, position, Walk.FILES_MAX);
+            while (!next.isEmpty()) {
+                if (next.stream().anyMatch(file -> reader.cached(file.inode()) == null)) {
+                    var _ =
+                            directories.loadBehind(
+                                    directory, position, next.size(), LeaseMode.READ);
+                }
+                var _ = fetch(next).join();
+                position = next.getLast().position();
+                next = following(directory, position, Walk.FILES_MAX);
+            }
+        } catch (FsException _) {
+            // The program will meet the error, if it goes on.
         }
     }
 
@@ -177,7 +203,7 @@ final class FilesAhead {
         return cached == null ? List.of() : cached.following(position, files);
     }
 
-    private void fetch(List<Child> files) {
+    private CompletableFuture<?> fetch(List<Child> files) {
         Map<InodeId, Long> sizes = new LinkedHashMap<>();
         List<LeaseUse> uses = new ArrayList<>(files.size());
         for (Child file : files) {
@@ -188,7 +214,7 @@ final class FilesAhead {
                 sizes.put(file.inode(), known.attributes().size());
             }
         }
-        var _ = data.fetchAhead(sizes).whenComplete((_, _) -> uses.forEach(LeaseUse::close));
+        return data.fetchAhead(sizes).whenComplete((_, _) -> uses.forEach(LeaseUse::close));
     }
 
     private boolean isWanted(CachedInode file) {

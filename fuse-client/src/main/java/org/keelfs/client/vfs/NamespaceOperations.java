@@ -98,6 +98,7 @@ final class NamespaceOperations {
             throw new FsException(Errno.ENOENT);
         }
         if (child != null) {
+            cache.sawAt(child.inode(), parent, name);
             ahead.beforeAttributes(call, child.inode());
             return reader.attributes(call, child.inode());
         }

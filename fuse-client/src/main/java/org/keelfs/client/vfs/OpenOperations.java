@@ -113,9 +113,7 @@ final class OpenOperations {
         }
         Opened opened = addHandle(state, flags, leases.isContended(state.inode));
         boolean reads = (flags & OpenFlags.ACCESS_MASK) != OpenFlags.WRITE_ONLY;
-        if (reads) {
-            ahead.onOpened(call, state.inode);
-        }
+
         // The kernel drops its pages, so that the next read reaches this mount and changes the
         // access time. This happens once for each change of the file, and once a day.
         return reads && accessTimes.isDue(attributes, flags) ? opened.withoutCache() : opened;

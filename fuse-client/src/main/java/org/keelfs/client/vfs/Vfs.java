@@ -418,6 +418,9 @@ public final class Vfs implements FileSystem {
             long offset,
             ByteBuffer target,
             boolean intoPageCache) {
+        if (offset == 0) {
+            ahead.onRead(call, in(inode));
+        }
         int count = files.read(call, in(inode), handle, offset, target, intoPageCache);
         accessTimes.onRead(call, in(inode), handle);
         return count;

@@ -120,6 +120,15 @@ final class RoundTripsTest {
         assertTrue(calls < 2, calls + " calls for each file");
     }
 
+    /** As cp, rsync and git do. One by one, each file takes three calls or more. */
+    @Test
+    void aReaderThatSortsTheNamesGetsTheFilesTogether() {
+        String make = "mkdir sorted; for i in {299..100}; do echo hello > sorted/$i; done";
+        cluster.shell(make, SHELL).orThrow();
+        double calls = callsForEach(2, "[ $(cat sorted/* | grep -c hello) = 200 ]");
+        assertTrue(calls < 2, calls + " calls for each file");
+    }
+
     /** Like a write behind the end. The server hears of many new sizes in one call. */
     @Test
     void aNewSizeWaitsForNoServer() {
