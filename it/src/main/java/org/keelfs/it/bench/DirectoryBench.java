@@ -36,6 +36,9 @@ public final class DirectoryBench {
     private static final int TRANSACTIONS = 500;
     private static final int THREADS = 4;
 
+    /** This much of the big file fits into the cache of a mount. */
+    private static final int CACHED_MIB = 128;
+
     /** Runs once and returns a rate. */
     private interface Workload {
         double run(Path directory) throws IOException;
@@ -107,7 +110,7 @@ public final class DirectoryBench {
         return List.of(
                 new Named("write 1 MiB, fsync at the end", "MiB/s", this::sequentialWrite),
                 new Named("read 1 MiB, at another mount", "MiB/s", this::readElsewhere),
-                new Named("read 1 MiB, cached by the mount", "MiB/s", this::sequentialRead),
+                new Named("read 1 MiB, cached by the mount", "MiB/s", this::cachedRead),
                 new Named("read 4 KiB random, at another mount", "1/s", this::randomReadElsewhere),
                 new Named("the same, cached by the mount", "1/s", d -> randomRead(d, 1)),
                 new Named("the same, 4 jobs", "1/s", d -> randomRead(d, 4)),
@@ -193,11 +196,15 @@ public final class DirectoryBench {
     // ---- big files, by fio ----
 
     private JsonNode fio(Path directory, String options) throws IOException {
+        return fio(directory, sizeMib, options);
+    }
+
+    private JsonNode fio(Path directory, int mib, String options) throws IOException {
         String command =
                 "fio --name=b --filename="
                         + directory.resolve("big")
                         + " --output-format=json --size="
-                        + sizeMib
+                        + mib
                         + "M "
                         + options;
         String out = Shell.bash(directory, Map.of(), command, FIO_TIMEOUT).orThrow();
@@ -209,15 +216,25 @@ public final class DirectoryBench {
         return fio(d, "--rw=write --bs=1M --end_fsync=1").at("/write/bw").asDouble() / 1024;
     }
 
-    private double sequentialRead(Path d) throws IOException {
+    private double sequentialRead(Path d, int mib) throws IOException {
         dropCaches();
-        return fio(d, "--rw=read --bs=1M").at("/read/bw").asDouble() / 1024;
+        return fio(d, mib, "--rw=read --bs=1M").at("/read/bw").asDouble() / 1024;
     }
 
     /** No cache has the bytes. */
     private double readElsewhere(Path d) throws IOException {
         double _ = sequentialWrite(d);
-        return sequentialRead(elsewhere.getOrDefault(d, d));
+        return sequentialRead(elsewhere.getOrDefault(d, d), sizeMib);
+    }
+
+    /** The first pass fills the cache. */
+    private double cachedRead(Path d) throws IOException {
+        double _ = sequentialRead(d, cachedMib());
+        return sequentialRead(d, cachedMib());
+    }
+
+    private int cachedMib() {
+        return Math.min(sizeMib, CACHED_MIB);
     }
 
     /** No cache has the bytes: fio reads each block once. */
@@ -229,6 +246,7 @@ public final class DirectoryBench {
     }
 
     private double randomRead(Path d, int jobs) throws IOException {
+        double _ = sequentialRead(d, cachedMib());
         dropCaches();
         // tmpfs supports O_DIRECT since Linux 6.6.
         String options =
@@ -236,7 +254,7 @@ public final class DirectoryBench {
                         + SECONDS
                         + " --numjobs="
                         + jobs;
-        return fio(d, options).at("/read/iops").asDouble();
+        return fio(d, cachedMib(), options).at("/read/iops").asDouble();
     }
 
     private double syncedWrite(Path d) throws IOException {
