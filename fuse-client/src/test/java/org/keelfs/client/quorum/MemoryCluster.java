@@ -36,6 +36,7 @@ public final class MemoryCluster implements AutoCloseable {
     public final BufferPool replies = new BufferPool("replies", 256 << 20);
     public final List<MemoryNode> nodes = new ArrayList<>();
     public final AtomicLong layoutCalls = new AtomicLong();
+    public final AtomicLong layoutsAsked = new AtomicLong();
     public volatile boolean leaseHeld = true;
     public volatile long capabilityMs = 60_000;
 
@@ -128,6 +129,7 @@ public final class MemoryCluster implements AutoCloseable {
         @Override
         public CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants) {
             layoutCalls.incrementAndGet();
+            layoutsAsked.addAndGet(wants.size());
             if (wants.size() > MessageLimits.LAYOUTS_MAX) {
                 return CompletableFuture.failedFuture(
                         new FsException(Errno.EIO, "too many layouts in one call"));

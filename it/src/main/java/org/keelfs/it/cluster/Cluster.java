@@ -182,6 +182,14 @@ public final class Cluster implements AutoCloseable {
         return directory.resolve(mounts == 1 ? "mnt" : "mnt" + number);
     }
 
+    /** Resident memory of a running part, rounded down. */
+    public long residentMib(String part) {
+        String kib = "awk '/VmRSS/ {print $2}' /proc/%d/status".formatted(pid(part).orElseThrow());
+        return Long.parseLong(
+                        Shell.bash(directory, Map.of(), kib, COMMAND_TIMEOUT).orThrow().strip())
+                >> 10;
+    }
+
     /** Where a part keeps its store. */
     public Path data(String part) {
         return directory.resolve("data").resolve(part);

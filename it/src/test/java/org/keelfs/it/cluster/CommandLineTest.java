@@ -559,19 +559,10 @@ final class CommandLineTest {
     }
 
     @Test
-    void aServerIdlesWithin250MiB() throws IOException {
+    void aServerIdlesWithin250MiB() {
         for (String part : List.of("metadata1", "node1")) {
-            long kib =
-                    Files.readAllLines(
-                                    Path.of(
-                                            "/proc",
-                                            Long.toString(cluster.pid(part).orElseThrow()),
-                                            "status"))
-                            .stream()
-                            .filter(line -> line.startsWith("VmRSS:"))
-                            .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
-                            .sum();
-            assertTrue(kib < 250 << 10, part + " has " + kib + " KiB resident");
+            long mib = cluster.residentMib(part);
+            assertTrue(mib < 250, part + " has " + mib + " MiB resident");
         }
     }
 
