@@ -66,7 +66,6 @@ public final class DaemonProcess {
      */
     public static void start(Path store) {
         int _ = call("umask", PRIVATE_UMASK);
-
         if (Files.isDirectory(store)) {
             try {
                 Files.setPosixFilePermissions(store, PosixFilePermissions.fromString("rwx------"));

@@ -78,7 +78,6 @@ public final class MetadataCache {
                         .evictionListener((inode, _, _) -> dropExtras(inode))
                         .executor(Runnable::run)
                         .build();
-
         this.removed = bounded(REMOVED_MAX).build();
         this.directories =
                 bounded(directoriesMax)
