@@ -21,8 +21,9 @@ public final class Walk {
     static final int ALL_MAX = 1_024;
 
     /**
-     * It gets them when it has read one file in so many. A file by itself costs as much as five in
-     * a batch. So a wrong guess costs about three times as much as the program's reads so far.
+     * The program gets all files after reading one in so many. A file by itself costs as much as
+     * five in a batch. So a wrong guess costs about three times as much as the program's reads so
+     * far.
      */
     static final int ALL_SHARE = 16;
 

@@ -51,8 +51,8 @@ final class ChunkState {
     }
 
     /**
-     * What this mount knew when it closed the chunk in this epoch, or null. Only one caller gets
-     * it: two sessions in one epoch would not know what the other's writes have missed (R5).
+     * The chunk as this mount has closed it in this epoch, or null. Only one caller gets the chunk:
+     * of two sessions in one epoch, neither would know the missed runs of the other (R5).
      */
     synchronized @Nullable WholeChunk takeClosed(ChunkGrant grant) {
         WholeChunk whole = closed;
