@@ -120,13 +120,7 @@ class BadPeerTest {
     @Test
     void twoRequestsOfOneIdEndTheConnection() throws Exception {
         try (var bad = greeted()) {
-            var request =
-                    frame(
-                            RpcHeader.newBuilder()
-                                    .setKind(RpcHeader.Kind.REQUEST)
-                                    .setMethod(RpcMethod.FORCE.number())
-                                    .setId(7)
-                                    .build());
+            var request = request(RpcMethod.FORCE, 7);
             send(bad, request);
             send(bad, request);
             assertEnds(bad);
@@ -217,15 +211,7 @@ class BadPeerTest {
         try (var bad = greeted()) {
             int requests = 120;
             for (int id = 0; id < requests; id++) {
-                send(
-                        bad,
-                        frame(
-                                RpcHeader.newBuilder()
-                                        .setKind(RpcHeader.Kind.REQUEST)
-                                        .setMethod(RpcMethod.LOOKUP.number())
-                                        .setTimeoutMs(60_000)
-                                        .setId(id)
-                                        .build()));
+                send(bad, request(RpcMethod.LOOKUP, id));
             }
             callGood();
             // Only now does it read: every request has its answer.
@@ -257,13 +243,7 @@ class BadPeerTest {
             for (int sent = 0; sent < 500 && far.statistics().connections() > 1; sent++) {
                 requests.clear();
                 while (requests.remaining() > 64) {
-                    requests.put(
-                            frame(
-                                    RpcHeader.newBuilder()
-                                            .setKind(RpcHeader.Kind.REQUEST)
-                                            .setMethod(RpcMethod.HEARTBEAT.number())
-                                            .setId(++id)
-                                            .build()));
+                    requests.put(request(RpcMethod.HEARTBEAT, ++id));
                 }
                 drip(bad, Arrays.copyOf(requests.array(), requests.position()));
             }
@@ -294,6 +274,10 @@ class BadPeerTest {
         assertInstanceOf(String.class, failure.getMessage());
     }
 
+    /**
+     * Returns when the server counts the connection. Its HELLO does not show that, because it sends
+     * the HELLO first. The reply to a call does.
+     */
     private SSLSocket greeted() throws Exception {
         var socket = connected();
         send(
@@ -304,6 +288,10 @@ class BadPeerTest {
                                 .setVersion(Greeting.VERSION)
                                 .build()));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
+        send(socket, request(RpcMethod.STATFS, Long.MAX_VALUE));
+        while (receive(socket).getKind() != RpcHeader.Kind.REPLY) {
+            // A PING may come before the reply.
+        }
         return socket;
     }
 
@@ -334,6 +322,16 @@ class BadPeerTest {
                                         server.address().getPort());
         socket.startHandshake();
         return socket;
+    }
+
+    private static byte[] request(RpcMethod method, long id) {
+        return frame(
+                RpcHeader.newBuilder()
+                        .setKind(RpcHeader.Kind.REQUEST)
+                        .setMethod(method.number())
+                        .setTimeoutMs(60_000)
+                        .setId(id)
+                        .build());
     }
 
     private static byte[] frame(RpcHeader header) {
