@@ -10,11 +10,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.client.data.RunSender.ChunkOf;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.InodeId;
@@ -204,7 +206,15 @@ final class Flusher {
                 CompletableFuture.completedFuture(due)
                         .thenComposeAsync(this::flushInBackground, parts.workers())
                         .orTimeout(SENDING_MS, TimeUnit.MILLISECONDS)
-                        .whenComplete((_, _) -> sending.release(due.size())));
+                        .whenComplete(
+                                (_, thrown) -> {
+                                    sending.release(due.size());
+                                    if (thrown != null
+                                            && !(Futures.cause(thrown)
+                                                    instanceof TimeoutException)) {
+                                        LOG.error("a background flush failed: a bug", thrown);
+                                    }
+                                }));
     }
 
     /** The part of a background flush that belongs to one file. */
