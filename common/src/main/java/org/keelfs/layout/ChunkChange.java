@@ -5,10 +5,12 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Copies;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeEdit;
@@ -22,7 +24,8 @@ public sealed interface ChunkChange {
     @Nullable ChunkRow apply(Tables tables);
 
     /**
-     * A chunk for a place that has none.
+     * A chunk for a place that has none. The writer may have yet to create the file ({@link
+     * EarlyChunks}).
      *
      * @param epoch its first epoch, in which it is OPEN
      * @param writer holder of WRITE
@@ -39,13 +42,19 @@ public sealed interface ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
             InodeRow file = tables.inode(inode);
-            if (file == null || tables.chunkAt(inode, index) != null) {
+            var session = new SessionId(writer);
+            boolean exists = file != null || EarlyChunks.areAllowed(tables, session, inode);
+            if (!exists || tables.chunkAt(inode, index) != null) {
                 return null;
             }
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = ChunkRow.created(id, inode, index, epoch, wrappedKey, replicas, writer);
             Chunks.add(tables, row);
-            raiseTrimBound(tables, file, index);
+            if (file == null) {
+                tables.putPin(inode, session);
+            } else {
+                raiseTrimBound(tables, file, index);
+            }
             return row;
         }
     }

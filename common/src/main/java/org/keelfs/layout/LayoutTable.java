@@ -14,6 +14,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
 import org.keelfs.layout.ChunkRequest.Pending;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
@@ -22,6 +23,7 @@ import org.keelfs.model.Place;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
@@ -138,20 +140,29 @@ public final class LayoutTable<R extends ChunkRequest> {
             R request, int i, @Nullable VolumeRow volume, Tables tables, long nowNs) {
         ChunkWant want = request.wants.get(i);
         InodeRow inode = tables.inode(want.inode());
-        if (inode == null || volume == null || inode.volume() != volume.id()) {
+        boolean reachable =
+                inode == null
+                        ? EarlyChunks.areAllowed(tables, request.session, want.inode())
+                        : inode.volume() == request.volume;
+        if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
-        if (!inode.attributes().isRegular()) {
+        if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
         }
         boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
         ChunkId id = inFile ? tables.chunkAt(want.inode(), want.index()) : null;
         ChunkRow row = id == null ? null : tables.chunk(id);
         Sealing sealing = id == null ? null : sealings.get(id);
+        // No other session can have a lease on a file that this session has yet to create.
+        LeaseState lease =
+                inode == null
+                        ? new LeaseState(want.inode(), LeaseMode.WRITE, 0, 0)
+                        : leases.held(request.session, want.inode());
         var ask =
                 new LayoutRules.Ask(
                         request.session,
-                        leases.held(request.session, want.inode()),
+                        lease,
                         want,
                         id == null ? null : handedOver.get(id),
                         leases.lastEviction());

@@ -45,8 +45,8 @@ public final class CommandQueue<P> {
     static final long BYTES_MAX = 8L << 20;
 
     /**
-     * Files whose data commands wait for. Above this limit programs wait. A new file takes a few
-     * round trips, and a call of another mount may wait for all of them.
+     * Files whose data commands wait for. Above this limit programs wait. A call of another mount
+     * may wait for all of them.
      */
     static final int FILES_MAX = 256;
 
@@ -63,7 +63,7 @@ public final class CommandQueue<P> {
      * @param payload for the driver
      * @param expected the answer that the server has to give
      * @param touched inodes that the command changed or that its answer depends on
-     * @param emptied number of the inode that the command makes or truncates, or null
+     * @param truncated number of the inode that the command truncates, or null
      * @param waitsFor the file whose data is stored first, or null
      * @param bytes approximate size in a message
      * @param sinceNs time of the answer to the program
@@ -73,7 +73,7 @@ public final class CommandQueue<P> {
             P payload,
             CommandOutcome expected,
             List<InodeId> touched,
-            @Nullable InodeId emptied,
+            @Nullable InodeId truncated,
             @Nullable InodeId waitsFor,
             int bytes,
             long sinceNs) {}
@@ -81,7 +81,7 @@ public final class CommandQueue<P> {
     /**
      * The next commands to send, after the data of some files.
      *
-     * @param flushes files to flush first; the server knows them
+     * @param flushes files to flush first
      * @param items in order
      */
     public record Batch<P>(Set<InodeId> flushes, List<Item<P>> items) {}
@@ -91,8 +91,8 @@ public final class CommandQueue<P> {
     /** For each inode the last unanswered command that touches it. */
     private final Map<InodeId, Long> lastTouching = new LinkedHashMap<>();
 
-    /** For each inode the last unanswered command that makes or truncates it. */
-    private final Map<InodeId, Long> lastEmptying = new LinkedHashMap<>();
+    /** For each inode the last unanswered command that truncates it. */
+    private final Map<InodeId, Long> lastTruncation = new LinkedHashMap<>();
 
     /** For each file the number of unanswered commands that wait for its data. */
     private final Map<InodeId, Integer> waitedFor = new LinkedHashMap<>();
@@ -108,19 +108,19 @@ public final class CommandQueue<P> {
             P payload,
             CommandOutcome expected,
             List<InodeId> touched,
-            @Nullable InodeId emptied,
+            @Nullable InodeId truncated,
             @Nullable InodeId waitsFor,
             int bytes,
             long nowNs) {
         long number = ++lastNumber;
         waiting.add(
-                new Item<>(number, payload, expected, touched, emptied, waitsFor, bytes, nowNs));
+                new Item<>(number, payload, expected, touched, truncated, waitsFor, bytes, nowNs));
         waitingBytes += bytes;
         for (InodeId inode : touched) {
             lastTouching.put(inode, number);
         }
-        if (emptied != null) {
-            lastEmptying.put(emptied, number);
+        if (truncated != null) {
+            lastTruncation.put(truncated, number);
         }
         if (waitsFor != null) {
             waitedFor.merge(waitsFor, 1, Integer::sum);
@@ -160,11 +160,11 @@ public final class CommandQueue<P> {
     }
 
     /**
-     * Number of the last unanswered command that makes or truncates the inode, or 0. The server
-     * must have this command before it tells where the bytes of the file are.
+     * Number of the last unanswered command that truncates the inode, or 0. The server must have
+     * this command before it tells where the bytes of the file are.
      */
-    public long lastEmptying(InodeId inode) {
-        return lastEmptying.getOrDefault(inode, 0L);
+    public long lastTruncation(InodeId inode) {
+        return lastTruncation.getOrDefault(inode, 0L);
     }
 
     /**
@@ -205,23 +205,23 @@ public final class CommandQueue<P> {
         }
         List<Item<P>> items = new ArrayList<>();
         Set<InodeId> flushes = new LinkedHashSet<>();
-        boolean empties = false;
+        boolean truncates = false;
         long bytes = 0;
         for (Item<P> item : waiting) {
             InodeId file = item.waitsFor;
             boolean full =
                     items.size() == BATCH_COMMANDS_MAX || bytes + item.bytes > BATCH_BYTES_MAX;
-            // The nodes cannot store a file's data before the server knows the file. The data of
-            // other files may be on its way together with it.
-            boolean early = file != null && empties;
+            // The layout of a truncated file waits for the truncation. The data of other files may
+            // be on its way together with the data of this file.
+            boolean early = file != null && truncates;
             if (!items.isEmpty() && (full || early)) {
                 break;
             }
             Invariant.check(
-                    file == null || !lastEmptying.containsKey(file),
-                    "command %d waits for its own file to be created",
+                    file == null || !lastTruncation.containsKey(file),
+                    "command %d waits for the truncation of its own file",
                     item.number);
-            empties |= item.emptied != null;
+            truncates |= item.truncated != null;
             items.add(item);
             bytes += item.bytes;
             if (file != null) {
@@ -261,8 +261,8 @@ public final class CommandQueue<P> {
         for (InodeId inode : item.touched) {
             lastTouching.remove(inode, item.number);
         }
-        if (item.emptied != null) {
-            lastEmptying.remove(item.emptied, item.number);
+        if (item.truncated != null) {
+            lastTruncation.remove(item.truncated, item.number);
         }
         if (item.waitsFor != null) {
             waitedFor.computeIfPresent(item.waitsFor, (_, n) -> n == 1 ? null : n - 1);
@@ -283,7 +283,7 @@ public final class CommandQueue<P> {
         waiting.clear();
         waitingBytes = 0;
         lastTouching.clear();
-        lastEmptying.clear();
+        lastTruncation.clear();
         waitedFor.clear();
         answered = lastNumber;
         return lost;

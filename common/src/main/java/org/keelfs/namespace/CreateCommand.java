@@ -134,6 +134,7 @@ public record CreateCommand(
         InodeRow created = newInode(directory, tables, origin);
         tables.putInode(created);
         tables.addTo(Counter.LIVE_INODES, 1);
+        EarlyChunks.adopt(tables, created, origin.session());
         if (unnamed) {
             tables.putPin(created.id(), origin.session());
             return CommandOutcome.ofInode(created);

@@ -25,6 +25,9 @@ public final class Orphans {
         InodeRow row = tables.inode(inode);
         if (row != null) {
             removeIfUnused(tables, row);
+        } else {
+            // The pin kept early chunks, and their file will never come.
+            Removals.removeChunks(tables, inode, 0);
         }
     }
 

@@ -76,6 +76,6 @@ class CommandQueueTest {
         var first = Objects.requireNonNull(queue.next(0));
         long second = truncate(file);
         queue.onAnswered(first);
-        assertEquals(second, queue.lastEmptying(file));
+        assertEquals(second, queue.lastTruncation(file));
     }
 }

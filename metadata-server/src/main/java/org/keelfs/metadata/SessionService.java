@@ -227,6 +227,7 @@ final class SessionService {
                         .setVolume(Wire.encode(opened.volume()))
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
+                        .setEarlyChunks(true)
                         .build());
     }
 

@@ -71,10 +71,9 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     /**
      * Starts ticking.
      *
-     * @param placeable whether the metadata server knows a file, so that its chunks can get nodes.
-     *     Background write-back leaves other files for later. Flushed together, they could cause a
-     *     deadlock: the command that creates an unknown file may wait in the queue behind a rename,
-     *     and the rename waits for the bytes of a known file. Must not wait, nor take a lock of an
+     * @param placeable whether the metadata server knows the truncations of a file, so that its
+     *     chunks can get nodes. Background write-back leaves other files for later: one call gets
+     *     the layouts of many files, and all would wait. Must not wait, nor take a lock of an
      *     operation
      * @param workers starts a virtual thread for each task; tasks may wait
      * @param timer for short ticks

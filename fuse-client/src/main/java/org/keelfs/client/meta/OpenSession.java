@@ -16,6 +16,7 @@ final class OpenSession {
     final VolumeInfo volume;
     final long leaseTermMs;
     final long renewMs;
+    final boolean earlyChunks;
     final UnforcedCommands commands;
 
     /** Only one task at a time brings a restarted server up to date. */
@@ -41,6 +42,7 @@ final class OpenSession {
         volume = reply.getVolume();
         leaseTermMs = reply.getLeaseTermMs();
         renewMs = reply.getRenewMs();
+        earlyChunks = reply.getEarlyChunks();
         newestIncarnation = reply.getServerIncarnation();
         incarnation = newestIncarnation;
         reclaimedIncarnation = newestIncarnation;

@@ -36,11 +36,14 @@ final class SessionLayouts implements LayoutSource {
     }
 
     /**
-     * First waits until the server knows the files and their truncations. Otherwise it would answer
-     * with no layout, or an old one.
+     * First waits until the server knows the truncations of the files. Otherwise it would answer
+     * with an old layout. Only a search needs the file itself at the server.
      */
     private LayoutRequest whenKnown(long sessionId, List<LayoutWant> wants) {
-        names.awaitKnownToServer(wants.stream().map(want -> new InodeId(want.getInode())).toList());
+        names.awaitTruncations(wants.stream().map(want -> new InodeId(want.getInode())).toList());
+        wants.stream()
+                .filter(want -> want.getFind() != 0)
+                .forEach(want -> names.awaitDecided(new InodeId(want.getInode())));
         return LayoutRequest.newBuilder().setSession(sessionId).addAllWants(wants).build();
     }
 
@@ -79,6 +82,6 @@ final class SessionLayouts implements LayoutSource {
 
     @Override
     public boolean isLeased(InodeId inode, boolean forWriting) {
-        return leases.covers(inode, forWriting ? LeaseMode.WRITE : LeaseMode.READ);
+        return mayRewrite(inode) || (!forWriting && leases.covers(inode, LeaseMode.READ));
     }
 }

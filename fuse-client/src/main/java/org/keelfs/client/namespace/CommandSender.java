@@ -33,10 +33,12 @@ public final class CommandSender implements Runnable {
     private final Leases leases;
     private final LeaseReturns returns;
     private final MetadataCache cache;
+    private final Consumer<Set<InodeId>> beginFlush;
     private final Consumer<InodeId> flush;
     private final Consumer<InodeId> onLost;
 
     /**
+     * @param beginFlush begins to write the bytes of several files together
      * @param flush writes all bytes of a file to the nodes, and waits
      * @param onLost a change of this inode is lost, although a program got its answer
      */
@@ -46,6 +48,7 @@ public final class CommandSender implements Runnable {
             Leases leases,
             LeaseReturns returns,
             MetadataCache cache,
+            Consumer<Set<InodeId>> beginFlush,
             Consumer<InodeId> flush,
             Consumer<InodeId> onLost) {
         this.session = session;
@@ -53,6 +56,7 @@ public final class CommandSender implements Runnable {
         this.leases = leases;
         this.returns = returns;
         this.cache = cache;
+        this.beginFlush = beginFlush;
         this.flush = flush;
         this.onLost = onLost;
     }
@@ -74,6 +78,9 @@ public final class CommandSender implements Runnable {
      * data path keeps the bytes and reports the error.
      */
     private void flush(Set<InodeId> waitedFor) {
+        if (waitedFor.size() > 1) {
+            beginFlush.accept(waitedFor);
+        }
         for (InodeId file : waitedFor) {
             try {
                 flush.accept(file);

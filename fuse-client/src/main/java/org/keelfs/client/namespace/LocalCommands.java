@@ -125,7 +125,7 @@ final class LocalCommands {
                             issued,
                             outcomes.get(i),
                             touched,
-                            truncated != null ? truncated : made(issued),
+                            truncated,
                             i == 0 ? waitsFor : null,
                             CommandCodec.encode(issued).getSerializedSize(),
                             nowNs);

@@ -365,35 +365,35 @@ public final class NamespaceWriter {
         session.force();
     }
 
-    /** Waits until the server knows these inodes, and their truncations. */
-    public void awaitKnownToServer(Collection<InodeId> inodes) {
+    /** Waits until the server knows the truncations of these inodes. */
+    public void awaitTruncations(Collection<InodeId> inodes) {
         if (idle) {
             return;
         }
         synchronized (this) {
             long last = 0;
             for (InodeId inode : inodes) {
-                last = Math.max(last, queue.lastEmptying(inode));
+                last = Math.max(last, queue.lastTruncation(inode));
             }
             await(last);
         }
     }
 
     /**
-     * Whether the server knows this inode and its truncations. If not, the commands leave soon.
+     * Whether the server knows the truncations of this inode. If not, the commands leave soon.
      * Never waits.
      */
-    public boolean isKnownElseSend(InodeId inode) {
+    public boolean areTruncationsKnownElseSend(InodeId inode) {
         if (idle) {
             return true;
         }
         synchronized (this) {
-            long lastEmptying = queue.lastEmptying(inode);
-            if (lastEmptying != 0) {
-                queue.want(lastEmptying);
+            long lastTruncation = queue.lastTruncation(inode);
+            if (lastTruncation != 0) {
+                queue.want(lastTruncation);
                 wakeSender();
             }
-            return lastEmptying == 0;
+            return lastTruncation == 0;
         }
     }
 

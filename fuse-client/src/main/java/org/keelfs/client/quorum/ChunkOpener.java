@@ -203,8 +203,9 @@ final class ChunkOpener {
             again(opening, "another session seals it, or too few nodes are alive", 0);
         } else if (layout.getErrno() == Errno.ENOLCK.number() && isLeased(opening)) {
             // The first caller asked under an earlier lease. Other callers joined under the present
-            // lease, so ask again.
-            again(opening, "the lease came after it was asked for", 0);
+            // lease, so ask again. Or the server has just created the file, and grants the lease
+            // with its answer.
+            again(opening, "the lease came after it was asked for", 0, 0);
         } else if (layout.getErrno() != 0) {
             fail(opening, refused(layout, "no layout of " + opening.state.place));
         } else if (layout.getAbsent()) {

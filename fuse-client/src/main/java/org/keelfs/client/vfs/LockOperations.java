@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.FileLocks;
@@ -61,7 +60,7 @@ final class LockOperations {
     /** The server has no locks for a file that it does not know yet. */
     private void beforeAsking(Call call, InodeId inode) {
         call.beforeWait();
-        names.awaitKnownToServer(List.of(inode));
+        names.awaitDecided(inode);
     }
 
     private static LockWant want(

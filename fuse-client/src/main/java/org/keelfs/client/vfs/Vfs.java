@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -139,7 +140,18 @@ public final class Vfs implements FileSystem {
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(
-                        session, writer, leases, leaseReturns, cache, data::flush, states::onLost);
+                        session,
+                        writer,
+                        leases,
+                        leaseReturns,
+                        cache,
+                        this::beginFlush,
+                        data::flush,
+                        states::onLost);
+    }
+
+    private void beginFlush(Set<InodeId> files) {
+        var _ = data.flushTogether(files);
     }
 
     private OpenOperations newOpenOperations(Pins pins) {

@@ -94,7 +94,14 @@ class NamespaceWriterTest {
         var returns = new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept());
         mount.threads.execute(
                 new CommandSender(
-                        session, writer, leases, returns, cache, files::flush, files.lost::add));
+                        session,
+                        writer,
+                        leases,
+                        returns,
+                        cache,
+                        _ -> {},
+                        files::flush,
+                        files.lost::add));
         own();
     }
 

@@ -29,6 +29,7 @@ import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CommandQueue.Batch;
 import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
@@ -344,7 +345,9 @@ final class WriterModel {
 
     private void deliver(Batch<IssuedCommand> batch) {
         for (InodeId file : batch.flushes()) {
-            check(server.inode(file) != null, "bytes of a file that the server does not know");
+            check(
+                    server.inode(file) != null || EarlyChunks.areAllowed(server, MOUNT, file),
+                    "bytes of a file that can get no chunks");
             check(!abandoned.contains(file), "bytes were dropped that a name waits for");
             dirty.remove(file);
         }

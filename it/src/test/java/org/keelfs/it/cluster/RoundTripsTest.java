@@ -3,7 +3,13 @@ package org.keelfs.it.cluster;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -221,6 +227,51 @@ final class RoundTripsTest {
         assertEquals(
                 "200 short",
                 cluster.shell(grown.formatted(cluster.mount(2)), SHELL).orThrow().strip());
+    }
+
+    /** As rsync, dpkg and editors do. One by one, each file takes two calls of the server. */
+    @Test
+    void filesThatReplaceOthersAreStoredTogether() throws IOException {
+        cluster.shell("mkdir saved && touch saved/{1..200} && sync saved", SHELL).orThrow();
+        Path saved = cluster.mount(1).resolve("saved");
+        double before = metadataCalls();
+        for (int i = 1; i <= 200; i++) {
+            Path temporary = Files.writeString(saved.resolve("new"), "hello\n");
+            Files.move(temporary, saved.resolve("" + i), StandardCopyOption.ATOMIC_MOVE);
+        }
+        cluster.shell("sync saved", SHELL).orThrow();
+        double calls = (metadataCalls() - before) / 200;
+        assertTrue(calls < OTHERS, calls + " calls for each file");
+        assertEquals(
+                "200 hello",
+                cluster.shell("cat '%s'/saved/* | uniq -c".formatted(cluster.mount(2)), SHELL)
+                        .orThrow()
+                        .strip());
+    }
+
+    /** One call gets the layout. The second one has the name and the size. */
+    @Test
+    void theSyncOfANewFileAsksTheServerTwice() throws IOException {
+        Path synced = Files.createDirectory(cluster.mount(1).resolve("synced"));
+        double before = metadataCalls();
+        for (int i = 0; i < 200; i++) {
+            try (var file =
+                    FileChannel.open(
+                            synced.resolve("" + i),
+                            StandardOpenOption.CREATE,
+                            StandardOpenOption.WRITE)) {
+                assertEquals(1, file.write(ByteBuffer.allocate(1)));
+                file.force(true);
+            }
+        }
+        double calls = (metadataCalls() - before) / 200;
+        assertTrue(calls < 2 + OTHERS, calls + " calls for each file");
+    }
+
+    /** Of the first mount. Without FORCE: a busy disk makes these calls. */
+    private double metadataCalls() {
+        return sum("keelfs_rpc_calls_total{method=\"submit\"", "mount1")
+                + sum("keelfs_rpc_calls_total{method=\"layout\"", "mount1");
     }
 
     /** Both try the same names too. One by one, each file takes four calls. */

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -138,6 +139,26 @@ final class NamespaceWriteBackTest {
             cluster.up();
             assertEquals("", shell("seq 2000 | cmp - $B/replace/target").orThrow());
         }
+    }
+
+    /** The bytes of many new files are at the nodes before the server knows any of these files. */
+    @Test
+    void manyNamesThatWereReplacedShowWholeFiles() throws Exception {
+        var _ =
+                shell(
+                                "mkdir $A/many; for i in {0..299}; do seq 2000 > $A/many/$i; done; sync $A/many/*")
+                        .orThrow();
+        Path many = cluster.mount(1).resolve("many");
+        byte[] content = Files.readAllBytes(many.resolve("0"));
+        for (int i = 0; i < 1_000; i++) {
+            Files.move(
+                    Files.write(many.resolve("new"), content),
+                    many.resolve("" + i % 300),
+                    StandardCopyOption.ATOMIC_MOVE);
+        }
+        cluster.kill9("mount1");
+        cluster.up();
+        assertEquals("300", shell("cat $B/many/[0-9]* | grep -c '^2000$'").orThrow().strip());
     }
 
     @Test

@@ -14,6 +14,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.ChunkPlace;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.RemovalRow;
@@ -277,7 +278,7 @@ final class TableCheck {
 
     private void checkReferences(ChunkRow row) {
         int found = references.of(row.id().value());
-        if (found != row.references()) {
+        if (found != row.references() && !EarlyChunks.contains(tables, row)) {
             String detail = "%s has %d references and should have %d";
             out.accept(
                     new Finding(

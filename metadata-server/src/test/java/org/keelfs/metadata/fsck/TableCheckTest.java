@@ -29,6 +29,7 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
@@ -38,6 +39,7 @@ import org.keelfs.namespace.Removals;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.RowRepair;
+import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
@@ -135,6 +137,21 @@ final class TableCheckTest {
         long version = row(inode).attributes().version();
         assertTrue(
                 new RowRepair.Inode(inode, version, links, parent, size, trimBound).apply(tables));
+    }
+
+    @Test
+    void aChunkThatWaitsForItsFileIsNoFinding() {
+        InodePool pool = InodePool.EMPTY.refilled(tables);
+        tables.putSession(SessionRow.open(ROOT.session(), VOLUME, pool));
+        var unknown = new InodeId(pool.first());
+        assertNotNull(
+                new ChunkChange.Create(
+                                unknown, 3, ++epoch, ROOT.session().value(), new byte[1], NODES)
+                        .apply(tables));
+        assertEquals(List.of(), check());
+
+        tables.deletePin(unknown, ROOT.session());
+        assertEquals(List.of(Kind.UNUSED_CHUNK), check().stream().map(Finding::kind).toList());
     }
 
     @Test

@@ -1,0 +1,55 @@
+package org.keelfs.namespace;
+
+import java.util.List;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+
+/**
+ * Chunks of a file whose {@link CreateCommand} is still in the queue of its mount. With them the
+ * bytes of a new file need not wait for its name (DESIGN, "Names").
+ *
+ * <p>The file's number is in the pool of the session, so no other session can use the file. A pin
+ * of the session keeps the chunks until the command arrives. If the command never arrives, the end
+ * of the session removes the pin and the chunks ({@link Orphans}).
+ */
+public final class EarlyChunks {
+    /** Places that a command reads. A file with more of them gets the highest trim bound. */
+    private static final int PLACES_MAX = 1_024;
+
+    private EarlyChunks() {}
+
+    /** Whether the session is open, and may still create an inode with this number. */
+    public static boolean areAllowed(NamespaceTables tables, SessionId session, InodeId inode) {
+        SessionRow row = tables.session(session);
+        return row != null
+                && row.state() == SessionRow.State.OPEN
+                && row.pool().contains(inode.value());
+    }
+
+    /** Whether this chunk waits for its file. */
+    public static boolean contains(NamespaceTables tables, ChunkRow chunk) {
+        return tables.inode(chunk.inode()) == null
+                && tables.isPinnedByAny(chunk.inode())
+                && chunk.id().equals(tables.chunkAt(chunk.inode(), chunk.index()));
+    }
+
+    /** Gives a new inode its early chunks. They may hold bytes, although its size is still 0. */
+    static void adopt(NamespaceTables tables, InodeRow created, SessionId session) {
+        if (!tables.isPinned(created.id(), session)) {
+            return;
+        }
+        tables.deletePin(created.id(), session);
+        List<ChunkPlace> places = tables.placesFrom(created.id(), 0, PLACES_MAX);
+        if (!created.attributes().isRegular()) {
+            Removals.removeChunks(tables, created.id(), 0);
+        } else if (!places.isEmpty()) {
+            long bound =
+                    places.size() == PLACES_MAX
+                            ? FileSize.MAX_BYTES
+                            : FileSize.chunkEnd(
+                                    places.getLast().index(), Chunks.chunkBytes(tables, created));
+            var _ = InodeEdit.of(created).trimBound(bound).putUnseen(tables);
+        }
+    }
+}

@@ -1,0 +1,127 @@
+package org.keelfs.metadata;
+
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.base.Errno;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LeaseMode;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+
+/** A mount gets chunks for a file before it has sent the command that creates the file. */
+@Timeout(60)
+class EarlyChunksTest {
+    private static final long CHUNK_BYTES = 1 << 20;
+
+    @TempDir Path directory;
+    @AutoClose private TestServer server;
+    private TestServer.Mount a;
+    private RpcClient admin;
+
+    /** The first number of the pool. */
+    private long file;
+
+    @BeforeEach
+    void start() throws IOException {
+        server = new TestServer(directory);
+        server.registerNodes(3);
+        admin = server.connect("admin", Role.ADMIN);
+        a = server.mount("a");
+        file = a.open().getInodePool().getNext();
+    }
+
+    private void create(long number, int mode) {
+        Command.Builder command = TestServer.createCommand(a.root, "f");
+        command.getCreateBuilder().setInode(number).setMode(mode);
+        assertEquals(0, a.submit(command).getResults(0).getErrno());
+    }
+
+    private long chunks() {
+        return TestServer.call(
+                        admin,
+                        RpcMethod.STATUS,
+                        StatusRequest.getDefaultInstance(),
+                        StatusReply.parser())
+                .getChunks();
+    }
+
+    /** The next writer must erase what the first one stored behind the size. */
+    @Test
+    void theFileGetsItsChunksAndTheirTrimBound() throws Exception {
+        Layout first = a.layout(file, 0, true, 0);
+        assertTrue(first.getOpen() && first.getWritable());
+        Layout third = a.layout(file, 2, true, 0);
+        assertTrue(a.layout(file, 1, false, 0).getAbsent());
+        create(file, 0100644);
+        assertEquals(first.getEpoch(), a.layout(file, 0, true, first.getEpoch()).getEpoch());
+
+        var b = server.mount("b");
+        var writing = b.acquireAsync(file, LeaseMode.WRITE);
+        a.giveBack(a.recalled());
+        assertEquals(3 * CHUNK_BYTES, writing.get(5, TimeUnit.SECONDS).getLease().getTrimBound());
+        assertEquals(third.getChunk(), b.layout(file, 2, false, 0).getChunk());
+    }
+
+    @Test
+    void theChunksGoWithTheLastName() {
+        var _ = a.layout(file, 0, true, 0);
+        create(file, 0100644);
+        var _ = a.submit(TestServer.unlinkCommand(a.root, "f"));
+        assertEquals(0, chunks());
+    }
+
+    @Test
+    void theChunksOfACreatedFileOutliveTheSession() {
+        var _ = a.layout(file, 0, true, 0);
+        create(file, 0100644);
+        var _ = a.open();
+        assertEquals(1, chunks());
+    }
+
+    /** Many chunks are removed in steps. */
+    @ParameterizedTest
+    @ValueSource(ints = {1, 10})
+    void theChunksGoWithASessionThatNeverCreatesTheFile(int count) {
+        for (int index = 0; index < count; index++) {
+            var _ = a.layout(file, index, true, 0);
+        }
+        assertEquals(count, chunks());
+        var _ = a.open();
+        await().until(() -> chunks() == 0);
+        assertEquals(Errno.ESTALE.number(), a.layout(file, 0, true, 0).getErrno());
+    }
+
+    @Test
+    void aDirectoryKeepsNoChunks() {
+        var _ = a.layout(file, 0, true, 0);
+        create(file, 040755);
+        assertEquals(0, chunks());
+    }
+
+    @Test
+    void onlyUnusedNumbersOfTheOwnPoolGetChunks() throws IOException {
+        var b = server.mount("b");
+        var _ = a.layout(file, 0, true, 0);
+        assertEquals(Errno.ESTALE.number(), b.layout(file, 0, false, 0).getErrno());
+        assertEquals(Errno.ESTALE.number(), b.layout(file + 1, 0, true, 0).getErrno());
+        create(file + 1, 0100644);
+        var _ = a.submit(TestServer.unlinkCommand(a.root, "f"));
+        assertEquals(Errno.ESTALE.number(), a.layout(file + 1, 0, true, 0).getErrno());
+    }
+}
