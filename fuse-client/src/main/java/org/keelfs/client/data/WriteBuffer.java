@@ -11,6 +11,12 @@ import org.keelfs.base.FsException;
 final class WriteBuffer {
     private static final int SECTOR = RunSplitter.SECTOR;
 
+    /** A partial write behind so many sectors in memory is taken for a sequential one. */
+    private static final int ROW_SECTORS = 4;
+
+    /** Sectors that a sequential partial write reads ahead: 256 KiB. */
+    private static final int AHEAD_SECTORS = 64;
+
     /** A writer that waits for room checks this often whether the nodes are full. */
     private static final long LOOK_AGAIN_NS = 250_000_000;
 
@@ -65,8 +71,9 @@ final class WriteBuffer {
             if (spare == null) {
                 return Outcome.WOULD_WAIT;
             }
-            for (; ; ) {
+            for (boolean first = true; ; first = false) {
                 long missing;
+                ReadAhead.Window ahead;
                 try (var _ = file.lock.hold()) {
                     if (file.gone) {
                         return Outcome.GONE;
@@ -76,9 +83,14 @@ final class WriteBuffer {
                         unused -= take(file, offset, source, spare);
                         break;
                     }
+                    ahead = ahead(file, missing, sizeBefore);
                 }
                 if (!mayWait) {
                     return Outcome.WOULD_WAIT;
+                }
+                if (first && !ahead.isEmpty()) {
+                    // Only once: a later sector that cannot be read must not stop this write.
+                    fetcher.ahead(file, ahead);
                 }
                 fetcher.fetch(file, missing, missing + 1, deadlineNs);
             }
@@ -158,6 +170,15 @@ final class WriteBuffer {
             return last;
         }
         return -1;
+    }
+
+    /** A program that overwrites a file in small pieces will need the next sectors too. */
+    private static ReadAhead.Window ahead(FilePages file, long missing, long sizeBefore) {
+        boolean inRow =
+                missing >= ROW_SECTORS
+                        && file.firstMissing(missing - ROW_SECTORS, missing) == missing;
+        long end = Math.min(missing + AHEAD_SECTORS, RunSplitter.placeEnd(sizeBefore));
+        return inRow ? new ReadAhead.Window(missing, end) : ReadAhead.Window.NONE;
     }
 
     private static boolean mustRead(FilePages file, long place, long sizeBefore) {
