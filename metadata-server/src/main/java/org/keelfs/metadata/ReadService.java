@@ -343,7 +343,7 @@ final class ReadService {
     }
 
     private static LeaseNeed need(ReadDirectoryRequest request, EntryRow entry) {
-        boolean write = request.getWrite() && entry.type() == FileType.REGULAR;
+        boolean write = request.getWrite() && entry.type() != FileType.DIRECTORY;
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
     }
 

@@ -59,6 +59,7 @@ public final class CachedDirectory {
     private @Nullable InodeId parent;
     private boolean dropped;
     private final Walk walk = new Walk();
+    private final NameWalk lookups = new NameWalk();
     private final LookWalk looks = new LookWalk();
     private final LookWalk writes = new LookWalk();
 
@@ -81,6 +82,11 @@ public final class CachedDirectory {
     /** How programs go through the files of the directory. */
     public Walk walk() {
         return walk;
+    }
+
+    /** How programs look up names. */
+    public NameWalk lookups() {
+        return lookups;
     }
 
     /** How programs ask for the attributes of the files. */
@@ -107,6 +113,11 @@ public final class CachedDirectory {
 
     public synchronized boolean isComplete() {
         return knownTo == END;
+    }
+
+    /** All entries up to this position are known; {@link #END} when the list is complete. */
+    public synchronized long knownTo() {
+        return knownTo;
     }
 
     /** Number of entries, or 0 when the directory is not complete. */

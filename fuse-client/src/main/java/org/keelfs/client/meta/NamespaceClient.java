@@ -19,10 +19,11 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
  *
  * <p>{@code onArrival} takes an answer with leases, as for {@link MetadataSession#call}.
  *
- * @param settle runs before each read. It sends the commands that this mount has already answered,
- *     so that the read sees them
+ * @param settle sends the commands that this mount has already answered, so that a read sees them
+ * @param settleOne the same for the commands that concern one inode
  */
-public record NamespaceClient(MetadataSession session, Runnable settle) {
+public record NamespaceClient(
+        MetadataSession session, Runnable settle, Consumer<InodeId> settleOne) {
 
     public LookupReply lookup(InodeId parent, Name name, Consumer<LookupReply> onArrival) {
         settle.run();
@@ -48,10 +49,13 @@ public record NamespaceClient(MetadataSession session, Runnable settle) {
                 onArrival);
     }
 
-    /** Reads entries of a directory. */
+    /**
+     * Reads entries of a directory. Their attributes may lack changes that this mount has yet to
+     * send.
+     */
     public ReadDirectoryReply readDirectory(
             ReadDirectoryRequest.Builder request, Consumer<ReadDirectoryReply> onArrival) {
-        settle.run();
+        settleOne.accept(new InodeId(request.getInode()));
         return session.call(
                 RpcMethod.READ_DIRECTORY,
                 id -> request.setSession(id).build(),

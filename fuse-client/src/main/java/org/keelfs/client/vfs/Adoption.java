@@ -97,6 +97,11 @@ final class Adoption {
         }
     }
 
+    /** Many changes of this directory are about to come. The first one takes it over. */
+    synchronized void expectChanges(InodeId directory) {
+        seen.computeIfAbsent(directory, _ -> new Seen()).lastChangeNs = System.nanoTime();
+    }
+
     private void beforeChange(Call call, InodeId directory) {
         if (!names.isEnabled()) {
             return;

@@ -261,7 +261,7 @@ final class DirectoryOperations {
      * for that. Waits.
      *
      * @param entries number of them, 512 at most
-     * @param mode of the leases on regular files
+     * @param mode of the leases on all entries but directories
      * @return position of the last one
      */
     long loadBehind(InodeId directory, long position, int entries, LeaseMode mode) {
@@ -269,6 +269,15 @@ final class DirectoryOperations {
         request.setWrite(mode == LeaseMode.WRITE);
         List<Listed> listed = fetch(request.setLimit(entries)).entries();
         return listed.isEmpty() ? position : listed.getLast().child().position();
+    }
+
+    /**
+     * Caches entries behind a position, and the attributes that no other mount is changing. Waits.
+     *
+     * @param entries number of them, 512 at most
+     */
+    void listBehind(InodeId directory, long position, int entries) {
+        var _ = fetch(entriesBehind(directory, position).setAttributes(true).setLimit(entries));
     }
 
     /** Whether this mount can decide changes of the directory itself. */

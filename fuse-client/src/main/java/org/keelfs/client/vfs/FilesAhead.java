@@ -21,6 +21,7 @@ import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 
 /**
  * Gets files before a program asks for them: the bytes of small files, attributes and leases. A
@@ -40,6 +41,7 @@ final class FilesAhead {
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
+    private final LastWalk lookups = new LastWalk();
     private final LastWalk reads = new LastWalk();
     private final LastWalk changes = new LastWalk();
 
@@ -119,6 +121,42 @@ final class FilesAhead {
         }
     }
 
+    /** A program looks up a name. Waits when it is worth listing the directory. */
+    void beforeLookup(Call call, InodeId parent, Name name) {
+        if (!leases.covers(parent, LeaseMode.READ) || leases.isContended(parent)) {
+            return;
+        }
+        CachedDirectory directory = cache.directory(parent);
+        if (directory.find(name) == null) {
+            call.beforeWait();
+            int entries = directory.lookups().onMissed(lookups.goesOn(call));
+            if (entries > 0) {
+                unlessRemoved(() -> directories.listBehind(parent, directory.knownTo(), entries));
+            }
+        }
+        if (directory.lookups().onLookup()) {
+            lookups.onStep(call);
+        }
+    }
+
+    /** A program removes a directory. If it removes a tree, the next directory follows at once. */
+    void onRemovingDirectory(Call call) {
+        changes.onStep(call);
+    }
+
+    /**
+     * Whether the program has just changed many files, and has listed this directory too, as {@code
+     * rm -r} does. Never waits.
+     */
+    boolean goesThroughTree(Call call, InodeId directory) {
+        return changes.goesOn(call) && isComplete(directory) && !leases.isContended(directory);
+    }
+
+    private boolean isComplete(InodeId directory) {
+        CachedDirectory cached = cache.directoryIfPresent(directory);
+        return cached != null && cached.isComplete();
+    }
+
     /** A program needs the attributes of a file. Waits when it is worth getting many. */
     void beforeAttributes(Call call, InodeId inode) {
         Located file = reader.cached(inode) == null ? located(inode) : null;
@@ -149,14 +187,25 @@ final class FilesAhead {
         int files = walk.onMissed(file.position);
         if (files > 1) {
             call.beforeWait();
-            try {
-                long last = directories.loadBehind(file.parent, file.position - 1, files, mode);
-                walk.onAsked(last, leases.covers(inode, mode) && reader.cached(inode) != null);
-            } catch (FsException e) {
-                // Another mount may have removed the directory. The file can outlive it.
-                if (e.errno() != Errno.ESTALE) {
-                    throw e;
-                }
+            unlessRemoved(
+                    () -> {
+                        long last =
+                                directories.loadBehind(file.parent, file.position - 1, files, mode);
+                        walk.onAsked(
+                                last, leases.covers(inode, mode) && reader.cached(inode) != null);
+                    });
+        }
+    }
+
+    /**
+     * Another mount may have removed the directory. The program's own call decides what that means.
+     */
+    private static void unlessRemoved(Runnable listing) {
+        try {
+            listing.run();
+        } catch (FsException e) {
+            if (e.errno() != Errno.ESTALE) {
+                throw e;
             }
         }
     }
@@ -164,7 +213,9 @@ final class FilesAhead {
     private void fetch(InodeId directory, Walk walk, int files) {
         try {
             List<Child> next = following(directory, walk.end(), files);
-            if (next.isEmpty() || reader.cached(next.getFirst().inode()) == null) {
+            if (next.isEmpty()
+                    ? !isComplete(directory)
+                    : reader.cached(next.getFirst().inode()) == null) {
                 var _ = directories.loadBehind(directory, walk.end(), files, LeaseMode.READ);
                 next = following(directory, walk.end(), files);
             }

@@ -66,6 +66,9 @@ final class NameRemovals {
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
+        if (victim.isDirectory()) {
+            filesAhead.onRemovingDirectory(call);
+        }
         IssuedCommand unlink =
                 writer.issue(call.caller(), new UnlinkCommand(parent, name, directory));
         if (tryRemoveLocally(call, unlink, null, victim, parent, parent) != null) {
@@ -96,11 +99,14 @@ final class NameRemovals {
         if (!writer.isEnabled()) {
             return null;
         }
+        if (filesAhead.goesThroughTree(call, other)) {
+            adoption.expectChanges(other);
+        }
         adoption.beforeChange(call, one, other);
         if (victim == null) {
             return writer.tryLocal(List.of(command), bytesFirst, new AwaitedUse());
         }
-        if (victim.isRegular() && leases.covers(other, LeaseMode.WRITE)) {
+        if (!victim.isDirectory() && leases.covers(other, LeaseMode.WRITE)) {
             filesAhead.beforeChange(call, victim.inode());
         }
         CommandOutcome outcome;
@@ -150,7 +156,9 @@ final class NameRemovals {
      * locked.
      */
     private boolean otherMountsMayNeedUnsent(FileState state, Attributes victim) {
-        boolean unsent = data.isDirty(victim.inode()) || state.hasUnsent();
+        // An access time does not count: rm(1) has just listed each directory that it removes.
+        OwnedFile file = state.ownedOrNull();
+        boolean unsent = data.isDirty(victim.inode()) || (file != null && file.hasUnsent());
         return unsent && !state.isMadeHere();
     }
 

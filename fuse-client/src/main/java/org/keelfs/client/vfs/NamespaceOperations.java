@@ -87,6 +87,7 @@ final class NamespaceOperations {
             return new Entry(attributes, 0, reader.validNs(attributes));
         }
         adoption.beforeLook(call, parent);
+        ahead.beforeLookup(call, parent, name);
         return entry(parent, name, find(call, parent, name));
     }
 

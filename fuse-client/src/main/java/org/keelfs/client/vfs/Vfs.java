@@ -87,7 +87,7 @@ public final class Vfs implements FileSystem {
         this.notifier = notifier;
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
-        var meta = new NamespaceClient(session, writer::drain);
+        var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
         this.states = new FileStates(leases.operationTimeoutMs());
         this.leases = leases;

@@ -135,6 +135,73 @@ final class RoundTripsTest {
         assertTrue(calls < 2, calls + " calls for each file");
     }
 
+    /** As git status and make do. One by one, each name takes a call. */
+    @Test
+    void aProgramThatKnowsTheNamesGetsThemTogether() {
+        cluster.shell(
+                        "mkdir -p known/{10..19} && touch known/{10..19}/{10..29} && sync known",
+                        SHELL)
+                .orThrow();
+        double calls = callsForEach(2, "[ $(stat -c %s known/{10..19}/{10..29} | wc -l) = 200 ]");
+        assertTrue(calls < OTHERS, calls + " calls for each name");
+        cluster.shell("rm known/10/10 && touch known/10/30", SHELL).orThrow();
+        double _ = callsForEach(2, "[ ! -e known/10/10 ] && [ -e known/10/30 ]");
+    }
+
+    /**
+     * A directory takes its listing, its lease and the leases of its entries. Nothing else waits
+     * for the server.
+     */
+    @Test
+    void aTreeOfAnotherMountIsRemovedByThisOne() {
+        String make =
+                "mkdir -p small/{10..59}; for d in small/*; do touch $d/{a,b}; ln -s /c /d $d; done; sync small";
+        cluster.shell(make, SHELL).orThrow();
+        String submits = "keelfs_rpc_calls_total{method=\"submit\"";
+        double before = sum(submits, "mount2");
+        double _ = callsForEach(2, "rm -r small");
+        double each = (sum(submits, "mount2") - before) / 50;
+        assertTrue(each < 1, each + " calls with commands for each directory");
+        cluster.shell("[ ! -e small ]", SHELL).orThrow();
+    }
+
+    /**
+     * A listing does not wait for the commands of other directories. It must not undo them in the
+     * cache.
+     */
+    @Test
+    void aListingShowsAChangeThatCameThroughAnotherName() {
+        cluster.shell(
+                        "mkdir -p linked/{a,b{1..20}} && touch linked/a/f && for d in linked/b*; do ln linked/a/f $d; done",
+                        SHELL)
+                .orThrow();
+        String look =
+                "cd '%s/linked'; for i in {1..20}; do chown $i a/f; [ $(find b$i -type f -printf %%U) = $i ] || exit 1; done";
+        cluster.shell(look.formatted(cluster.mount(2)), SHELL).orThrow();
+    }
+
+    /** Reads and listings change access times, which the server need not know first. */
+    @Test
+    void anOwnTreeIsReadAndRemovedWithoutTheServer() {
+        cluster.shell(
+                        "mkdir -p own/{1..200} && for d in own/*; do echo hello | tee $d/{a,b,c,d}; done && sync own/*/*",
+                        SHELL)
+                .orThrow();
+        double calls = callsForEach(1, "grep -r hello own && rm -r own");
+        assertTrue(calls < OTHERS, calls + " calls for each directory");
+    }
+
+    /** As dd does by default. One by one, each sector takes two calls. */
+    @Test
+    void anOverwriteInSmallPiecesReadsTheOldSectorsTogether() {
+        cluster.shell("head -c 800K /dev/zero | tr '\\0' a > image && sync image", SHELL).orThrow();
+        double calls =
+                callsForEach(
+                        2, "dd if=/dev/zero of=image count=1599 conv=notrunc,fsync status=none");
+        assertTrue(calls < OTHERS, calls + " calls for each sector");
+        assertEquals("512", cluster.shell("tr -d '\\0' < image | wc -c", SHELL).orThrow().strip());
+    }
+
     /** Like a write behind the end. The server hears of many new sizes in one call. */
     @Test
     void aNewSizeWaitsForNoServer() {

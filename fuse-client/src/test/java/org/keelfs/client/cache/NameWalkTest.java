@@ -1,0 +1,35 @@
+package org.keelfs.client.cache;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+
+/** How many entries a mount lists for programs that look up names. */
+class NameWalkTest {
+    private final NameWalk walk = new NameWalk();
+
+    @Test
+    void theThirdMissListsTheDirectory() {
+        assertEquals(0, walk.onMissed(false));
+        assertEquals(0, walk.onMissed(false));
+        assertEquals(64, walk.onMissed(false));
+    }
+
+    @Test
+    void aProgramFromAnotherDirectoryListsAtOnce() {
+        assertEquals(64, walk.onMissed(true));
+        assertEquals(0, walk.onMissed(true));
+    }
+
+    /** A mail server looks up single names among millions. */
+    @Test
+    void listingsOfAHugeDirectoryStayInProportionAndEnd() {
+        long listed = 0;
+        for (int misses = 1; misses <= 100_000; misses++) {
+            listed += walk.onMissed(true);
+            assertTrue(listed <= Math.max(64, 32L * misses), listed + " entries for " + misses);
+        }
+        assertEquals(NameWalk.ENTRIES_MAX, listed);
+    }
+}
