@@ -175,8 +175,9 @@ final class RoundTripsTest {
                         "mkdir -p linked/{a,b{1..20}} && touch linked/a/f && for d in linked/b*; do ln linked/a/f $d; done",
                         SHELL)
                 .orThrow();
+        // The write gets the lease, so that this mount decides each chown.
         String look =
-                "cd '%s/linked'; for i in {1..20}; do chown $i a/f; [ $(find b$i -type f -printf %%U) = $i ] || exit 1; done";
+                "cd '%s/linked'; echo > a/f; for i in {1..20}; do chown $i a/f; [ $(find b$i -type f -printf %%U) = $i ] || exit 1; done";
         cluster.shell(look.formatted(cluster.mount(2)), SHELL).orThrow();
     }
 
