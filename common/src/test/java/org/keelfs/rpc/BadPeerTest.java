@@ -178,7 +178,8 @@ class BadPeerTest {
                 assertTrue(unfinished <= DRIPPING * (64L << 10), unfinished + " bytes");
                 callGood();
             }
-            assertEquals(0, far.unfinishedBytes());
+            // The server counts a connection as ended before it frees its memory.
+            await().until(() -> far.unfinishedBytes() == 0);
         } finally {
             for (SSLSocket bad : dripping) {
                 bad.close();
