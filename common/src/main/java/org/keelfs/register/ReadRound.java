@@ -11,11 +11,21 @@ import org.keelfs.register.RegisterReply.Reason;
 
 /**
  * Reads bytes, or only their timestamps, under a READ or WRITE lease. One replica that has the run
- * gets READ or STAMPS, and the others get PROBE at the same time. The round needs OK from a
- * majority, and the source counts as one. After failure, silence or damage it asks the next source.
- * Confined to its chunk's thread or lock.
+ * gets READ or STAMPS, and others get PROBE at the same time. The round needs OK from a majority,
+ * and the source counts as one. After failure, silence or damage it asks the next source, and
+ * probes all replicas that it has not asked yet.
+ *
+ * <p>Confined to its chunk's thread or lock.
  */
 public final class ReadRound extends AskingRound<ReadOutcome> {
+    /** The replicas that a round asks at its start. */
+    public enum FirstAsked {
+        /** As few as it needs. If one of them is slow, the round waits for one attempt. */
+        MAJORITY,
+        /** All of them. Only a slow source delays the round. */
+        ALL
+    }
+
     /* If a majority had p <= e after the read began, no later epoch was open before. So the newest
      * value of this epoch is the newest of all. At the answer the round checks again whether the
      * value may be shown: the bytes may include a new write that is not settled (R5). */
@@ -27,6 +37,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     private final List<NodeId> sources;
     private final List<NodeId> damaged = new ArrayList<>();
     private final QuorumCount votes;
+    private final FirstAsked first;
     private int nextSource;
     private @Nullable NodeId answeredBy;
     private @Nullable RegisterReply answer;
@@ -35,12 +46,18 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
      * @param part a part of a {@link ReadPlan.Ask}
      * @param sources its sources, nearest first
      */
-    public ReadRound(ChunkSession session, SectorRun part, List<NodeId> sources, RoundTimes times) {
+    public ReadRound(
+            ChunkSession session,
+            SectorRun part,
+            List<NodeId> sources,
+            FirstAsked first,
+            RoundTimes times) {
         this(
                 session,
                 part,
                 new RegisterRequest.Read(session.grant().chunk(), session.grant().epoch(), part),
                 sources,
+                first,
                 times);
     }
 
@@ -49,6 +66,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             SectorRun run,
             RegisterRequest question,
             List<NodeId> sources,
+            FirstAsked first,
             RoundTimes times) {
         super(times);
         var grant = session.grant();
@@ -61,6 +79,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         this.probe = new RegisterRequest.Probe(grant.chunk(), grant.epoch());
         this.sources = new ArrayList<>(sources);
         this.votes = new QuorumCount(set);
+        this.first = first;
     }
 
     /**
@@ -71,15 +90,25 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             ChunkSession session, SectorRun part, List<NodeId> sources, RoundTimes times) {
         var grant = session.grant();
         var stamps = new RegisterRequest.Stamps(grant.chunk(), grant.epoch(), part);
-        return new ReadRound(session, part, stamps, sources, times);
+        return new ReadRound(session, part, stamps, sources, FirstAsked.ALL, times);
     }
 
     @Override
     public void start(long nowNs, RoundEffects<ReadOutcome> out) {
-        var source = sources.get(nextSource++);
-        requests().ask(source, question, nowNs, out);
+        requests().ask(sources.get(nextSource++), question, nowNs, out);
+        // Other sources are preferred: a replica that has missed writes may not know the chunk.
+        if (first == FirstAsked.MAJORITY && sources.size() >= set.majority()) {
+            for (NodeId node : sources.subList(1, set.majority())) {
+                requests().ask(node, probe, nowNs, out);
+            }
+        } else {
+            probeTheRest(nowNs, out);
+        }
+    }
+
+    private void probeTheRest(long nowNs, RoundEffects<ReadOutcome> out) {
         for (NodeId node : set.nodes()) {
-            if (!node.equals(source)) {
+            if (!votes.has(node) && !requests().waitsFor(node)) {
                 requests().ask(node, probe, nowNs, out);
             }
         }
@@ -151,29 +180,32 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             int index = sources.indexOf(node);
             sources.remove(index);
             nextSource = Math.max(0, nextSource - 1);
-            if (!votes.has(node)) {
-                requests().ask(node, probe, nowNs, out);
-            }
         }
         if (answeredBy == null && sources.isEmpty()) {
             finish(new ReadOutcome.NoSource(List.copyOf(damaged)), out);
         } else {
-            askNextSource(nowNs, out);
+            askMore(nowNs, out);
         }
     }
 
-    /** Asks one more source, if there is one that is not being asked. */
-    private void askNextSource(long nowNs, RoundEffects<ReadOutcome> out) {
+    /** Asks one more source, if there is one that is not being asked, and all for their votes. */
+    private void askMore(long nowNs, RoundEffects<ReadOutcome> out) {
         if (answeredBy == null && nextSource < sources.size()) {
             requests().ask(sources.get(nextSource++), question, nowNs, out);
         }
+        probeTheRest(nowNs, out);
     }
 
     @Override
     public void onFailure(
             NodeId from, RegisterRequest request, long nowNs, RoundEffects<ReadOutcome> out) {
-        if (!isFinished() && requests().failed(from, request, nowNs) && request.equals(question)) {
-            askNextSource(nowNs, out);
+        if (isFinished() || !requests().failed(from, request, nowNs)) {
+            return;
+        }
+        if (request.equals(question)) {
+            askMore(nowNs, out);
+        } else {
+            probeTheRest(nowNs, out);
         }
     }
 
@@ -190,7 +222,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     @Override
     protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<ReadOutcome> out) {
         if (!nodes.isEmpty()) {
-            askNextSource(nowNs, out);
+            askMore(nowNs, out);
         }
     }
 

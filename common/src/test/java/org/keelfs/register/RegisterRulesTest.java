@@ -254,7 +254,8 @@ class RegisterRulesTest {
         @Test
         void aWriteThatStartsDuringAReadIsNotShownUnsettled() {
             var session = three.open(5, Mode.WRITE);
-            var round = new ReadRound(session, FIRST, List.of(n(1)), times());
+            var round =
+                    new ReadRound(session, FIRST, List.of(n(1)), ReadRound.FirstAsked.ALL, times());
             var outcomes = new ArrayList<ReadOutcome>();
             var queue = new ArrayDeque<Runnable>();
             var effects = three.effects(round, outcomes, queue);
@@ -278,6 +279,62 @@ class RegisterRulesTest {
             }
             assertTrue(session.lagging(n(3)));
             assertFalse(session.needsFreshEpoch());
+        }
+    }
+
+    /** A read asks as few replicas as it needs, and still counts a majority. */
+    @Nested
+    class ReadsOfAMajority {
+        private final ChunkSession session = three.open(5, Mode.WRITE);
+
+        private List<String> sentByARead() {
+            var _ = three.write(session, FIRST, "a");
+            three.sent.clear();
+            assertEquals("a", three.read(session, 0));
+            return three.sent;
+        }
+
+        private ReadOutcome read() {
+            return three.run(
+                    new ReadRound(
+                            session,
+                            FIRST,
+                            three.set().nodes(),
+                            ReadRound.FirstAsked.MAJORITY,
+                            times()));
+        }
+
+        @Test
+        void theThirdReplicaIsNotAsked() {
+            assertEquals(List.of("n1 Read", "n2 Probe"), sentByARead());
+        }
+
+        @Test
+        void theThirdReplicaVotesForASilentOne() {
+            three.down(2);
+            assertInstanceOf(ReadOutcome.Answered.class, read());
+        }
+
+        @Test
+        void theThirdReplicaVotesAtOnceForOneThatRefuses() {
+            three.node(2).damage();
+            three.sent.clear();
+            assertInstanceOf(ReadOutcome.Answered.class, read());
+            assertEquals(List.of("n1 Read", "n2 Probe", "n3 Probe"), three.sent);
+        }
+
+        @Test
+        void theSourceAloneIsNotEnough() {
+            three.down(2, 3);
+            assertEquals(new QuorumLost(List.of(n(2), n(3))), read());
+        }
+
+        @Test
+        void aLaterEpochThatTheSourceMissedEndsTheRead() {
+            three.down(1);
+            var _ = three.open(6, Mode.WRITE);
+            three.down();
+            assertEquals(new StaleEpoch(6), read());
         }
     }
 

@@ -269,7 +269,14 @@ public final class TestReplicas {
     public String read(ChunkSession session, int sector) {
         var run = new SectorRun(sector, 1);
         if (session.readPlan(run) instanceof ReadPlan.Ask(var parts)) {
-            var outcome = run(new ReadRound(session, run, parts.getFirst().sources(), times()));
+            var outcome =
+                    run(
+                            new ReadRound(
+                                    session,
+                                    run,
+                                    parts.getFirst().sources(),
+                                    ReadRound.FirstAsked.MAJORITY,
+                                    times()));
             if (outcome instanceof ReadOutcome.Answered answered) {
                 return text(answered.values());
             }

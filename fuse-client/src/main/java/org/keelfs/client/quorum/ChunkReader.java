@@ -157,7 +157,9 @@ final class ChunkReader {
             var drivers = new ArrayList<RoundDriver<?>>();
             var outcomes = new ArrayList<CompletableFuture<ReadOutcome>>();
             for (ReadPlan.RunPart part : parts) {
-                var round = new ReadRound(chunk.session(), part.run(), sources(part), times());
+                var round =
+                        new ReadRound(
+                                chunk.session(), part.run(), sources(part), firstAsked(), times());
                 var driver = new RoundDriver<>(chunk, round);
                 drivers.add(driver);
                 outcomes.add(opener.rounds().timed(RoundStatistics.Kind.READ, driver.start()));
@@ -165,6 +167,13 @@ final class ChunkReader {
             var _ =
                     CompletableFuture.allOf(outcomes.toArray(CompletableFuture[]::new))
                             .whenComplete((_, thrown) -> onOutcomes(drivers, outcomes, thrown));
+        }
+
+        /** A suspect node gets probes too. Their answers show when it is well again. */
+        private ReadRound.FirstAsked firstAsked() {
+            return chunk.grant().set().nodes().stream().anyMatch(nodes::isSuspect)
+                    ? ReadRound.FirstAsked.ALL
+                    : ReadRound.FirstAsked.MAJORITY;
         }
 
         private RoundTimes times() {

@@ -25,7 +25,7 @@ public final class NodeConnections implements AutoCloseable {
 
     private final ThrottledLog warnings = new ThrottledLog(System::nanoTime, WARN_NS, LOG::warn);
     private final NodeDialer dialer;
-    private final long attemptMs;
+    private final QuorumConfig config;
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
     private record Dialed(String host, int port, NodeLink link) {
@@ -36,12 +36,19 @@ public final class NodeConnections implements AutoCloseable {
 
     public NodeConnections(NodeDialer dialer, QuorumConfig config) {
         this.dialer = dialer;
-        this.attemptMs = config.attemptMs();
+        this.config = config;
     }
 
-    /** Remembers the address of a node from a layout. The node may have moved. */
+    /** Remembers what a layout says of a node. The node may have moved. */
     void learn(Replica replica) {
         var node = new NodeId(replica.getNode());
+        learnAddress(node, replica);
+        if (!replica.getAlive()) {
+            link(node).onTrouble();
+        }
+    }
+
+    private void learnAddress(NodeId node, Replica replica) {
         Dialed known = links.get(node);
         if (known != null && known.isAt(replica.getHost(), replica.getPort())) {
             return;
@@ -55,7 +62,7 @@ public final class NodeConnections implements AutoCloseable {
                                 new NodeLink(
                                         node,
                                         dialer.connect(replica.getHost(), replica.getPort()),
-                                        attemptMs)));
+                                        config)));
         if (old != null) {
             LOG.info("{} moved to {}:{}", node, replica.getHost(), replica.getPort());
             old.link.close();
@@ -71,7 +78,7 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /**
-     * Nodes in order of preference: those that answered lately first, otherwise rotated by {@code
+     * Nodes in order of preference: those that answer in time first, otherwise rotated by {@code
      * turn}.
      */
     List<NodeId> order(List<NodeId> nodes, int turn) {

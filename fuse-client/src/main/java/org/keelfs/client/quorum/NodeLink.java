@@ -49,7 +49,7 @@ final class NodeLink {
 
     private static final int FULL_OPERATIONS = 16;
 
-    /** After a failure the node is asked last for this long. */
+    /** After a failure or a late answer the node is asked last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
 
     /** Links that have operations of this thread, which is about to add more. */
@@ -58,6 +58,7 @@ final class NodeLink {
     private final NodeId node;
     private final RpcClient client;
     private final long attemptMs;
+    private final long lateNs;
 
     @GuardedBy("this")
     private final ArrayDeque<Queued> small = new ArrayDeque<>();
@@ -74,8 +75,11 @@ final class NodeLink {
     @GuardedBy("this")
     private int smallFrames;
 
-    /** Time of the last failure without a later success, or 0. */
-    private volatile long failedNs;
+    /** Time of the last failure or late answer, or 0. */
+    private volatile long troubleNs;
+
+    /** Since when frames are in flight and none has ended, or 0. */
+    private volatile long waitingNs;
 
     /**
      * Whether the last calls got no answer. Operations with bytes do not wait for the node then:
@@ -91,27 +95,33 @@ final class NodeLink {
             AnswerSink sink,
             int bytes) {}
 
-    private record Frame(List<Queued> operations, boolean isLarge) {}
+    private record Frame(List<Queued> operations, boolean isLarge, long sentNs) {}
 
-    NodeLink(NodeId node, RpcClient client, long attemptMs) {
+    NodeLink(NodeId node, RpcClient client, QuorumConfig config) {
         this.node = node;
         this.client = client;
-        this.attemptMs = attemptMs;
+        this.attemptMs = config.attemptMs();
+        this.lateNs = config.lateMs() * 1_000_000;
     }
 
     String address() {
         return client.address();
     }
 
-    /** Whether other nodes should be preferred. */
-    boolean isSuspect() {
-        long failed = failedNs;
-        return failed != 0 && System.nanoTime() - failed < SUSPECT_NS;
+    /** The node has failed, was late, or is silent at the metadata server. */
+    void onTrouble() {
+        troubleNs = System.nanoTime() | 1;
     }
 
-    /** The node did not answer in time. */
-    void onSilence() {
-        failedNs = System.nanoTime() | 1;
+    /**
+     * Whether other nodes should be preferred: this one is late now, or was late or failed lately.
+     */
+    boolean isSuspect() {
+        long trouble = troubleNs;
+        long waiting = waitingNs;
+        long nowNs = System.nanoTime();
+        return (trouble != 0 && nowNs - trouble < SUSPECT_NS)
+                || (waiting != 0 && nowNs - waiting > lateNs);
     }
 
     /**
@@ -188,7 +198,11 @@ final class NodeLink {
         } else {
             smallFrames++;
         }
-        return new Frame(operations, isLarge);
+        long nowNs = System.nanoTime() | 1;
+        if (largeFrames + smallFrames == 1) {
+            waitingNs = nowNs;
+        }
+        return new Frame(operations, isLarge, nowNs);
     }
 
     /** Moves operations that fit into a frame, at least one. Returns their bytes. */
@@ -236,6 +250,10 @@ final class NodeLink {
     }
 
     private void onReply(Frame frame, @Nullable RpcReply reply, @Nullable Throwable thrown) {
+        long nowNs = System.nanoTime() | 1;
+        if (reply == null || nowNs - frame.sentNs > lateNs) {
+            onTrouble();
+        }
         synchronized (this) {
             if (frame.isLarge) {
                 largeFrames--;
@@ -243,6 +261,7 @@ final class NodeLink {
                 smallFrames--;
             }
             silent = thrown != null && isSilence(thrown);
+            waitingNs = largeFrames + smallFrames == 0 ? 0 : nowNs;
         }
         // Send first, so that the node works while this thread reads the answers.
         drain();
@@ -252,7 +271,7 @@ final class NodeLink {
             return;
         }
         try {
-            failedNs = 0;
+
             answer(frame, reply);
         } finally {
             reply.release();
@@ -274,6 +293,7 @@ final class NodeLink {
                             reply.payload(),
                             frame.operations.size());
         } catch (GarbledFrameException | RuntimeException e) {
+            onTrouble();
             fail(frame, e);
             return;
         }
@@ -284,7 +304,7 @@ final class NodeLink {
     }
 
     private void fail(Frame frame, @Nullable Throwable thrown) {
-        onSilence();
+
         Throwable cause = thrown == null ? null : Futures.cause(thrown);
         String why =
                 node

@@ -24,6 +24,14 @@ public record QuorumConfig(
         this(chunkSectors, attemptMs, hedgeMs, operationTimeoutMs, EPOCH_SECTORS_MAX);
     }
 
+    /**
+     * A node that takes longer for an answer is asked last. The default is 100 ms: more than a busy
+     * disk needs, and short enough that a failing one delays only few reads.
+     */
+    long lateMs() {
+        return hedgeMs / 10;
+    }
+
     /** The defaults. */
     public static QuorumConfig of(int chunkBytes, long operationTimeoutMs) {
         return new QuorumConfig(chunkBytes / 4096, 5_000, 1_000, operationTimeoutMs);

@@ -84,7 +84,7 @@ class SilentNodeTest {
 
     @Test
     void bytesDoNotWaitForIt() {
-        var link = new NodeLink(new NodeId(1), new SilentNode(), 1_000);
+        var link = new NodeLink(new NodeId(1), new SilentNode(), QuorumConfig.of(1 << 20, 1_000));
         write(link);
         assertTrue(pool.bytesInUse() > 0, "at first it may only be slow");
         int sent = calls.size();

@@ -12,6 +12,7 @@ import org.keelfs.register.ChunkSession;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReadPlan;
 import org.keelfs.register.ReadRound;
+import org.keelfs.register.ReadRound.FirstAsked;
 import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
@@ -126,7 +127,8 @@ final class SimIo {
         }
         var sources = new ArrayList<>(part.sources());
         Collections.rotate(sources, cluster.scheduler.below(sources.size()));
-        var round = new ReadRound(session, part.run(), sources, cluster.times());
+        var first = cluster.scheduler.below(2) == 0 ? FirstAsked.MAJORITY : FirstAsked.ALL;
+        var round = new ReadRound(session, part.run(), sources, first, cluster.times());
         var _ =
                 client.run(
                         round,
