@@ -76,24 +76,24 @@ final class ClusterStatus {
                         .setHealingPaused(healer.bytesPerSecond() == 0)
                         .setHealingBytesPerSecond(healer.bytesPerSecond())
                         .setCounted(census.isComplete());
+        var shortOfReplicas = census.shortOfReplicas();
+        // The census may name chunks that are deleted by now. A part must not exceed the whole.
+        long shortCount = shortOfReplicas.values().stream().mapToLong(Long::longValue).sum();
         log.read(
                 tables ->
                         reply.setInodes(tables.counter(Counter.LIVE_INODES))
                                 .setChunks(
-                                        Math.max(
-                                                tables.counter(Counter.LIVE_CHUNKS),
-                                                census.chunks()))
+                                        Math.max(tables.counter(Counter.LIVE_CHUNKS), shortCount))
                                 .setGarbageChunks(
                                         tables.garbageAfter(0, GARBAGE_COUNTED_MAX).size()));
         long now = clock.nanoTime();
-        census.shortOfReplicas()
-                .forEach(
-                        (how, chunks) ->
-                                reply.addShortChunks(
-                                        ShortChunks.newBuilder()
-                                                .setLeft(how.left())
-                                                .setOf(how.of())
-                                                .setChunks(chunks)));
+        shortOfReplicas.forEach(
+                (how, chunks) ->
+                        reply.addShortChunks(
+                                ShortChunks.newBuilder()
+                                        .setLeft(how.left())
+                                        .setOf(how.of())
+                                        .setChunks(chunks)));
         Set<NodeId> leaving = healer.leaving();
         reply.setSharedRackChunks(census.crowded().racks())
                 .setSharedMachineChunks(census.crowded().machines());

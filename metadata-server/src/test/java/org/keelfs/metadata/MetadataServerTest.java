@@ -399,6 +399,19 @@ class MetadataServerTest {
     }
 
     @Test
+    void theStatusDoesNotCountAChunkThatWasDeletedAfterTheLastCount() throws Exception {
+        server.registerNodes(4);
+        long file = a.create(a.root, "f").getInode().getInode();
+        var layout = a.layout(file, 0, true, 0);
+        // 1 + 2 + 3 + 4. The removal of a node waits for a count.
+        int spare = 10 - layout.getReplicasList().stream().mapToInt(Replica::getNode).sum();
+        assertEquals(0, remove(spare, false).getChunks());
+        assertEquals(1, status().getChunks());
+        assertEquals(0, a.submit(TestServer.unlinkCommand(a.root, "f")).getResults(0).getErrno());
+        assertEquals(0, status().getChunks());
+    }
+
+    @Test
     void aNodeForgetsAChunkOnlyWhenItsDeletionSurvivesAPowerCut() throws Exception {
         server.registerNodes(3);
         for (int node = 1; node <= 3; node++) {

@@ -162,11 +162,6 @@ public final class ReplicaCensus {
      */
     public record Short(int left, int of) {}
 
-    /** All chunks of the last full count. Some may be deleted by now. */
-    public long chunks() {
-        return counted.values().stream().mapToLong(Long::longValue).sum();
-    }
-
     /** How many chunks miss replicas, those with the fewest first. */
     public SortedMap<Short, Long> shortOfReplicas() {
         long nowNs = clock.nanoTime();
