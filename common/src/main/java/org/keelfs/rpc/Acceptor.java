@@ -45,6 +45,12 @@ final class Acceptor {
                     @Override
                     public void onFailure(RpcStatus status, String reason) {
                         String host = hostOf(channel);
+                        if (reason.equals(ChannelFailures.CLOSED)) {
+                            // `up` and the health checks of other programs only look whether the
+                            // port is open.
+                            LOG.debug("{} went away before TLS", host);
+                            return;
+                        }
                         transport
                                 .peerLog()
                                 .say(

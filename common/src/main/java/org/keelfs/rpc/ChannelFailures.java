@@ -14,6 +14,9 @@ import org.keelfs.wire.GarbledFrameException;
 
 /** Explains exceptions of a channel in one line for people. */
 final class ChannelFailures {
+    /** The peer has closed the connection without a word. */
+    static final String CLOSED = "connection closed";
+
     private ChannelFailures() {}
 
     static Throwable rootOf(Throwable failure) {
@@ -50,7 +53,7 @@ final class ChannelFailures {
             }
         }
         return switch (root) {
-            case ClosedChannelException _ -> "connection closed";
+            case ClosedChannelException _ -> CLOSED;
             case ConnectTimeoutException _ -> "no answer to an attempt to connect";
             case NoRouteToHostException _ -> "no route to host";
             case ConnectException e when isUnreachable(e) -> "network is unreachable";

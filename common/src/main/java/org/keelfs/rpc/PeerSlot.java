@@ -20,6 +20,7 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * One connection of a pool. It is connected, connecting, or broken and waiting for the next
@@ -53,8 +54,9 @@ final class PeerSlot {
      *
      * @param count of attempts that failed in a row
      * @param retryNs when the next attempt may begin
+     * @param level at which it was logged
      */
-    private record Failure(int count, long retryNs, RpcStatus status, String reason) {}
+    private record Failure(int count, long retryNs, RpcStatus status, String reason, Level level) {}
 
     PeerSlot(
             RpcTransport transport,
@@ -253,12 +255,16 @@ final class PeerSlot {
             return;
         }
         attempt = null;
-        if (lastFailure == null || !reason.equals(lastFailure.reason)) {
-            LOG.warn("cannot connect to {}:{}: {}", host, port, reason);
+        Level level =
+                status == RpcStatus.UNREACHABLE && transport.isStarting() ? Level.INFO : Level.WARN;
+        if (lastFailure == null
+                || !reason.equals(lastFailure.reason)
+                || level != lastFailure.level) {
+            LOG.atLevel(level).log("cannot connect to {}:{}: {}", host, port, reason);
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
         long retryNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures));
-        lastFailure = new Failure(failures, retryNs, status, reason);
+        lastFailure = new Failure(failures, retryNs, status, reason, level);
         RpcCall call;
         while ((call = waiting.poll()) != null) {
             call.fail(status, reason);

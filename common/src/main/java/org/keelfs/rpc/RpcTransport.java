@@ -69,6 +69,11 @@ public final class RpcTransport implements AutoCloseable {
 
     private static final long CLOSE_TIMEOUT_MS = 5_000;
 
+    /** The parts of a cluster often start together. They listen within this time. */
+    private static final long STARTING_NS = 15_000_000_000L;
+
+    private final long beganNs = System.nanoTime();
+
     private final RpcConfig config;
     private final RpcStatistics statistics = new RpcStatistics();
     private volatile TlsContexts tls;
@@ -195,6 +200,13 @@ public final class RpcTransport implements AutoCloseable {
     /** Memory of incomplete frames, bytes. */
     long unfinishedBytes() {
         return unfinishedFrames.total();
+    }
+
+    /**
+     * Whether this process has just started. Its peers may not listen yet, and that is no fault.
+     */
+    boolean isStarting() {
+        return System.nanoTime() - beganNs < STARTING_NS;
     }
 
     /** Log for faults of peers: one line a minute for each peer and fault. */

@@ -24,6 +24,7 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
@@ -176,7 +177,8 @@ final class MetadataLink implements AutoCloseable {
                 silent = false;
             }
         } catch (RpcException e) {
-            if (!silent) {
+            // The transport tells of a server that has not been reached yet.
+            if (!silent && (node != 0 || e.status() != RpcStatus.UNREACHABLE)) {
                 LOG.warn(
                         "metadata server {} does not answer: {}; trying again",
                         server.address(),

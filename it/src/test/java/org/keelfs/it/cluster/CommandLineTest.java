@@ -272,6 +272,7 @@ final class CommandLineTest {
         String flood =
                 """
      port=$(sed -n 's/^port: //p' '%s')
+     : 3<>/dev/tcp/127.0.0.1/$port
      for i in {1..300}; do
          { echo no TLS here >&3; cat <&3 >/dev/null || true; } 3<>/dev/tcp/127.0.0.1/$port
      done
@@ -283,6 +284,9 @@ final class CommandLineTest {
                         .filter(line -> line.contains("refused a conn"))
                         .count();
         assertTrue(lines > 0 && lines < 10, lines + " lines");
+        assertFalse(
+                cluster.log("node1").contains("1: connection closed\n"),
+                "a look at the port is no fault");
     }
 
     @Test
