@@ -35,9 +35,13 @@ final class AppendTurns {
         lastNs = nowNs;
     }
 
-    /** A writer that spends most of its time waiting for the server is faster with the lease. */
+    /**
+     * A writer that spends most of its time waiting for the server is faster with the lease. A long
+     * wait alone does not tell that: of two mounts that append in turn, only one waits for the
+     * server's disk.
+     */
     synchronized void onAppendAtServer(long sentNs, long answerNs) {
-        boolean hurried = sentNs - lastAnswerNs < (answerNs - sentNs) / 2;
+        boolean hurried = sentNs - lastAnswerNs < Math.min(PAUSE_NS, (answerNs - sentNs) / 2);
         lastAnswerNs = answerNs;
         hurriedInARow = hurried ? hurriedInARow + 1 : 0;
         if (hurriedInARow == APPENDS_MIN) {

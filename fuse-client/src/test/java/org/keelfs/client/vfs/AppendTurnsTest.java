@@ -55,6 +55,14 @@ final class AppendTurnsTest {
         assertFalse(appendAtServer(1, 50_000));
     }
 
+    /** The pause is the other mount's append, which needs no force. */
+    @Test
+    void aWriterThatWaitsForASlowDiskIsNotBusy() {
+        assertFalse(turn(1, true));
+        assertTrue(turn(1, true));
+        assertTrue(appendAtServer(100, AppendTurns.PAUSE_NS));
+    }
+
     @Test
     void aBusyWriterAWriterThatSyncsAndAnOlderServerKeepTheLease() {
         assertFalse(turn(1, true));
