@@ -22,11 +22,13 @@ import org.keelfs.it.cluster.Shell;
 
 /**
  * Measures directories side by side: {@code DirectoryBench [--rounds=N] [--size-mib=N]
- * [--picture=FILE] LABEL=DIR[,SAME]...}. Every workload runs on each directory in turn, round after
- * round, so that noise of the machine affects all of them. SAME is another mount of the directory's
- * file system: this mount reads bytes that no cache has, and both mounts share files ({@link
- * SharedFiles}). Prints medians and their ratio to the first directory. Higher is better; "wrong"
- * stands for old bytes, lost lines or an error. Needs fio and sqlite3.
+ * [--picture=FILE] [--pids=DIR] LABEL=DIR[,SAME]...}. Every workload runs on each directory in
+ * turn, round after round, so that noise of the machine affects all of them. SAME is another mount
+ * of the directory's file system: this mount reads bytes that no cache has, and both mounts share
+ * files ({@link SharedFiles}). Prints medians and their ratio to the first directory. Higher is
+ * better; "wrong" stands for old bytes, lost lines or an error. With {@code --pids}, a directory of
+ * pid files, it also prints the CPU time that these processes need for work in the first directory.
+ * Needs fio and sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);
@@ -35,6 +37,10 @@ public final class DirectoryBench {
     private static final int SECONDS = 5;
     private static final int TRANSACTIONS = 500;
     private static final int THREADS = 4;
+    private static final int LIFE_ROUNDS = 20;
+
+    /** Mounts have sent everything by then, and nodes have dropped removed chunks. */
+    private static final Duration LATE_WORK = Duration.ofSeconds(6);
 
     /** This much of the big file fits into the cache of a mount. */
     private static final int CACHED_MIB = 128;
@@ -65,6 +71,7 @@ public final class DirectoryBench {
         int rounds = 3;
         int sizeMib = 512;
         String picture = "";
+        String pids = "";
         Map<String, Path> directories = new LinkedHashMap<>();
         Map<Path, Path> elsewhere = new HashMap<>();
         for (String arg : args) {
@@ -72,7 +79,7 @@ public final class DirectoryBench {
             if (halves.length != 2) {
                 System.err.println(
                         "usage: DirectoryBench [--rounds=N] [--size-mib=N] [--picture=FILE]"
-                                + " LABEL=DIR[,SAME]...");
+                                + " [--pids=DIR] LABEL=DIR[,SAME]...");
                 System.exit(2);
             } else if (halves[0].equals("--rounds")) {
                 rounds = Integer.parseInt(halves[1]);
@@ -80,6 +87,8 @@ public final class DirectoryBench {
                 sizeMib = Integer.parseInt(halves[1]);
             } else if (halves[0].equals("--picture")) {
                 picture = halves[1];
+            } else if (halves[0].equals("--pids")) {
+                pids = halves[1];
             } else {
                 String[] mounts = halves[1].split(",", 2);
                 Path made = Files.createTempDirectory(Path.of(mounts[0]), "bench-");
@@ -97,7 +106,11 @@ public final class DirectoryBench {
                                                     !elsewhere.containsValue(
                                                             directories.get(label)))
                                     .toList());
-            new DirectoryBench(sizeMib, elsewhere).compare(directories, rounds, chart);
+            var bench = new DirectoryBench(sizeMib, elsewhere);
+            bench.compare(directories, rounds, chart);
+            if (!pids.isEmpty()) {
+                bench.printCpuTimes(directories.values().iterator().next(), Path.of(pids));
+            }
             if (!picture.isEmpty()) {
                 Files.writeString(Path.of(picture), chart.svg());
             }
@@ -191,6 +204,53 @@ public final class DirectoryBench {
             row.append(String.format(Locale.ROOT, " %10.0f x%-6.2f", median, median / first));
         }
         return row.toString();
+    }
+
+    // ---- CPU time ----
+
+    /** The processes are warm by now. Each of these workloads returns a count, not a rate. */
+    private void printCpuTimes(Path directory, Path pids) throws IOException {
+        Path other = elsewhere.getOrDefault(directory, directory);
+        Map<String, Workload> counted = new LinkedHashMap<>();
+        counted.put(
+                "a small file: made, read at another mount, removed",
+                d -> new SharedFiles(d, other).live(LIFE_ROUNDS));
+        counted.put(
+                "a write of 1 MiB, fsync at the end",
+                d -> {
+                    double _ = sequentialWrite(d);
+                    return sizeMib;
+                });
+        counted.put(
+                "a read of 1 MiB, at another mount",
+                _ -> {
+                    double _ = sequentialRead(other, sizeMib);
+                    return sizeMib;
+                });
+        counted.put("a write of 4 KiB with fdatasync", d -> syncedWrite(d) * SECONDS);
+        System.out.println("CPU time of all processes, ms");
+        for (var workload : counted.entrySet()) {
+            SharedFiles.pause(LATE_WORK);
+            long beforeNs = cpuNs(pids);
+            double count = workload.getValue().run(directory);
+            SharedFiles.pause(LATE_WORK);
+            System.out.printf(
+                    Locale.ROOT,
+                    "%-52s %6.2f%n",
+                    workload.getKey(),
+                    (cpuNs(pids) - beforeNs) / count / 1e6);
+        }
+    }
+
+    private static long cpuNs(Path pids) throws IOException {
+        long ns = 0;
+        try (var files = Files.newDirectoryStream(pids, "*.pid")) {
+            for (Path file : files) {
+                var process = ProcessHandle.of(Long.parseLong(Files.readString(file).strip()));
+                ns += process.orElseThrow().info().totalCpuDuration().orElseThrow().toNanos();
+            }
+        }
+        return ns;
     }
 
     // ---- big files, by fio ----

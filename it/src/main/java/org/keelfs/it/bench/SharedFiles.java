@@ -70,16 +70,30 @@ final class SharedFiles {
      */
     double read(Duration pause) throws IOException {
         byte[] content = make();
-        long untilNs = System.nanoTime() + pause.toNanos();
-        while (untilNs - System.nanoTime() > 0) {
-            LockSupport.parkNanos(untilNs - System.nanoTime());
-        }
+        pause(pause);
         boolean right = true;
         long start = System.nanoTime();
         for (Path file : files(there)) {
             right &= Arrays.equals(Files.readAllBytes(file), content);
         }
         return rate(DIRECTORIES * FILES, start, right);
+    }
+
+    static void pause(Duration pause) {
+        long untilNs = System.nanoTime() + pause.toNanos();
+        while (untilNs - System.nanoTime() > 0) {
+            LockSupport.parkNanos(untilNs - System.nanoTime());
+        }
+    }
+
+    /** Makes files, and reads and removes them at the other mount. Returns how many. */
+    double live(int rounds) throws IOException {
+        boolean right = true;
+        for (int i = 0; i < rounds; i++) {
+            right &= !Double.isNaN(read(Duration.ZERO));
+            DirectoryBench.removeAll(there);
+        }
+        return right ? rounds * DIRECTORIES * FILES : Double.NaN;
     }
 
     /** MiB a second. The writer has closed the file without fsync. */
