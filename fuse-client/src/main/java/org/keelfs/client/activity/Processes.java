@@ -42,12 +42,25 @@ public final class Processes {
     /** Whether a thread has ended or is being killed. True when this cannot be known. */
     public static boolean isBeingKilled(int thread) {
         try {
-            Map<String, String> fields = status(thread);
-            return ((signals(fields, "SigPnd") | signals(fields, "ShdPnd")) & KILL) != 0;
+            return hasKillPending(thread);
         } catch (IOException | NumberFormatException _) {
             // Thread 0 is in another pid namespace.
             return true;
         }
+    }
+
+    /** Whether a thread is being killed. False when it has ended, or when this cannot be known. */
+    public static boolean isSurelyBeingKilled(int thread) {
+        try {
+            return hasKillPending(thread);
+        } catch (IOException | NumberFormatException _) {
+            return false;
+        }
+    }
+
+    private static boolean hasKillPending(int thread) throws IOException {
+        Map<String, String> fields = status(thread);
+        return ((signals(fields, "SigPnd") | signals(fields, "ShdPnd")) & KILL) != 0;
     }
 
     private static long signals(Map<String, String> status, String field) {

@@ -6,6 +6,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.Processes;
 import org.keelfs.client.activity.WaitingCall;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.ReadIn;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -19,6 +20,9 @@ import org.keelfs.model.Name;
  * error. So any signal ends only a wait for a lock. All other waits end when the process is being
  * killed. This is checked until the request is done.
  *
+ * <p>For a read with O_DIRECT the kernel sends no interrupt at all: it is a background request
+ * (ASYNC_DIO). So its process is looked at without one.
+ *
  * <p>A reader may see an interrupt before another reader has entered the request here. Such early
  * interrupts are remembered for a while. Request numbers are never used twice, so an old one does
  * no harm.
@@ -26,6 +30,9 @@ import org.keelfs.model.Name;
 final class Requests {
     /** Early interrupts to remember. More than the readers can have in progress. */
     private static final int EARLY_MAX = 256;
+
+    /** Only a direct request that waits this long is worth a look into /proc. */
+    private static final long DIRECT_LOOK_NS = 500_000_000;
 
     /**
      * One request in progress. It guards its own interrupts: none arrives after {@link
@@ -39,6 +46,7 @@ final class Requests {
         private final int opcode;
         private final InodeId inode;
         private final boolean mayWaitForEver;
+        private final boolean isDirectRead;
         private final @Nullable Name name;
         private final long sinceNs;
         private boolean done;
@@ -52,6 +60,10 @@ final class Requests {
             this.opcode = x.opcode();
             this.inode = x.inode();
             this.mayWaitForEver = opcode == Opcode.SETLKW;
+            // The kernel names a lock owner when it reads for a system call, not for a page.
+            this.isDirectRead =
+                    opcode == Opcode.READ
+                            && (x.intAt(ReadIn.READ_FLAGS) & ReadIn.READ_LOCKOWNER) != 0;
             this.name =
                     switch (opcode) {
                         case Opcode.LOOKUP, Opcode.UNLINK, Opcode.RMDIR -> x.nameAt(0);
@@ -140,6 +152,15 @@ final class Requests {
 
     /** Interrupts requests whose process is being killed. Called often. */
     void interruptKilled() {
+        long nowNs = System.nanoTime();
+        for (Ticket ticket : waiting.values()) {
+            // A thread that has ended is no sign: another one may collect its asynchronous I/O.
+            if (ticket.isDirectRead
+                    && nowNs - ticket.sinceNs > DIRECT_LOOK_NS
+                    && Processes.isSurelyBeingKilled(ticket.pid)) {
+                ticket.interrupt();
+            }
+        }
         for (Ticket ticket : signalled) {
             if (Processes.isBeingKilled(ticket.pid)) {
                 ticket.interrupt();

@@ -101,6 +101,22 @@ final class ExplainedWaitsTest {
         assertEquals(List.of(), waits());
     }
 
+    /** The kernel tells the mount of no signal here. The read itself would fail after a minute. */
+    @Test
+    void aDirectReaderCanBeKilled() {
+        String write = "cd '%s'; head -c 4096 /dev/urandom > direct; sync direct";
+        cluster.shell(write.formatted(cluster.mount(2)), SHELL).orThrow();
+        cluster.pause("node1");
+        cluster.pause("node2");
+        try {
+            String read = "timeout 2 dd if=direct of=/dev/null bs=4k iflag=direct || echo $?";
+            assertEquals("124\n", cluster.shell(read, SOON).orThrow());
+        } finally {
+            cluster.resume("node1");
+            cluster.resume("node2");
+        }
+    }
+
     @Test
     void aMountThatStandsStillWithALease() throws Exception {
         Files.writeString(cluster.mount(2).resolve("written"), "there");
