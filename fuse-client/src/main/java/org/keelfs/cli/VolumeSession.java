@@ -54,7 +54,9 @@ final class VolumeSession implements AutoCloseable {
             settings.set("state-dir", stateDir.toString());
             // At the end of the process, also by Ctrl-C.
             Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
-            return new VolumeSession(ClientStack.open(settings.conclude()));
+            ClientStack stack = ClientStack.open(settings.conclude());
+            Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
+            return new VolumeSession(stack);
         }
     }
 

@@ -489,6 +489,16 @@ public final class ClientStack implements AutoCloseable {
         closers.forEach(Runnable::run);
     }
 
+    /**
+     * Ends the session at once, for a process that is being stopped. Unsent changes are lost. Other
+     * mounts then need not wait until the leases expire.
+     */
+    public void abandon() {
+        if (!session.isClosed()) {
+            session.close();
+        }
+    }
+
     /** A mount may run for longer than a certificate is good. */
     private void keepCertificate() {
         var keeper =

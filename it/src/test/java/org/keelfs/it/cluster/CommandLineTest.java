@@ -259,10 +259,7 @@ final class CommandLineTest {
                                 + " - slow",
                         keelfs.formatted("get")
                                 + " slow - | (head -c 1M; sleep 1; cat) >/dev/null")) {
-            // The lease of a put that another test has killed lasts for 35 s.
-            String shown =
-                    cluster.shell("script -qec \"" + copy + "\" /dev/null", SHELL.plusSeconds(35))
-                            .orThrow();
+            String shown = cluster.shell("script -qec \"" + copy + "\" /dev/null", SHELL).orThrow();
             assertTrue(shown.matches("(?s).*slow: .*/s.*slow: 18.*/s.*"), shown);
         }
     }
@@ -507,6 +504,8 @@ final class CommandLineTest {
                         + " until [ -e killed ]; do sleep 0.1; done; sleep 1; kill $!; wait $! || true;"
                         + " ls -A killed $L/tmp | grep -v -e : -e '^$' || echo nothing";
         assertEquals("nothing\n", withKeelfs(killed));
+        // A session that is not closed keeps its lease on the root for 35 s.
+        cluster.shell("timeout 20 mkdir after-the-put", SHELL).orThrow();
     }
 
     @Test
