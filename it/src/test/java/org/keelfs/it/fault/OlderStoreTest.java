@@ -42,7 +42,13 @@ final class OlderStoreTest {
         Shell.bash(directory, Map.of(), "tar xzf '" + archive + "'", SHELL).orThrow();
         String expected = Files.readString(directory.resolve("expected"));
 
-        try (Cluster cluster = Cluster.builder().start(directory)) {
+        // The server first waits for the mount of the archive, for one term.
+        var builder =
+                Cluster.builder()
+                        .termMs(10_000)
+                        .setting("lease-margin-ms", "1000")
+                        .setting("renew-ms", "1000");
+        try (Cluster cluster = builder.start(directory)) {
             assertEquals(expected, cluster.shell(TREE, SHELL).orThrow());
 
             String change =

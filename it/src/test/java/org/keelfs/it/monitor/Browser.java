@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.keelfs.it.cluster.Cluster;
 import org.openqa.selenium.By;
+import org.openqa.selenium.NoSuchElementException;
 import org.openqa.selenium.OutputType;
 import org.openqa.selenium.StaleElementReferenceException;
 import org.openqa.selenium.WebElement;
@@ -79,8 +80,8 @@ final class Browser implements AutoCloseable {
     String text(String selector) {
         try {
             return driver.findElement(By.cssSelector(selector)).getText();
-        } catch (StaleElementReferenceException _) {
-            return ""; // The page was just filled again.
+        } catch (StaleElementReferenceException | NoSuchElementException _) {
+            return ""; // The page was just filled again, or is still loading after the login.
         }
     }
 
