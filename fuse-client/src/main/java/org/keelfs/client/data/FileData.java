@@ -46,7 +46,8 @@ public interface FileData {
 
     /**
      * Begins to flush small files. One call gets the layouts of all. The caller then flushes each
-     * file by itself, and hears of failures there.
+     * file by itself, and hears of failures there. If several were dirty, all other files follow in
+     * the background.
      *
      * @return completes, never with a failure, when these flushes have ended
      */

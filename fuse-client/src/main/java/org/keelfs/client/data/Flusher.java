@@ -176,7 +176,12 @@ final class Flusher {
                 due.add(file);
             }
         }
-        return flushInBackground(due);
+        var done = flushInBackground(due);
+        if (due.size() > 1) {
+            // Another mount goes through the files of this one. The rest is stored while it does.
+            Waits.forget(done.thenRun(this::onPressure));
+        }
+        return done;
     }
 
     private static boolean isSmall(FilePages file) {

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -70,6 +71,7 @@ public final class LeaseReturns {
         }
         if (leaving.size() > 1) {
             session.execute(() -> giveBackTogether(leaving));
+            session.execute(target::beforeMoreRecalls);
         } else {
             leaving.forEach((inode, entry) -> session.execute(() -> giveBack(inode, entry)));
         }
@@ -79,7 +81,9 @@ public final class LeaseReturns {
         try {
             target.beforeReturns(leaving.keySet());
         } finally {
-            leaving.forEach((inode, entry) -> session.execute(() -> giveBack(inode, entry)));
+            var recalled = new CountDownLatch(leaving.size());
+            leaving.forEach(
+                    (inode, entry) -> session.execute(() -> giveBack(inode, entry, recalled)));
         }
     }
 
@@ -109,6 +113,13 @@ public final class LeaseReturns {
 
     /** Runs all steps of a recall (DESIGN, "A lease that changes hands"). */
     void giveBack(InodeId inode, LeaseEntry entry) {
+        giveBack(inode, entry, new CountDownLatch(1));
+    }
+
+    /**
+     * @param recalled see {@link ReturnQueue#send}
+     */
+    private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
         entry.awaitEndOfTurn();
@@ -129,7 +140,7 @@ public final class LeaseReturns {
             if (request == null) {
                 request = prepared(inode, held, keep, entry.generation());
             }
-            if (request != null && trySendReturn(inode, entry, request)) {
+            if (request != null && trySendReturn(inode, entry, request, recalled)) {
                 maybeForget(inode, entry);
                 return;
             }
@@ -161,12 +172,18 @@ public final class LeaseReturns {
      * same request: the writes in doubt were known only when the request was built.
      */
     private boolean trySendReturn(
-            InodeId inode, LeaseEntry entry, ReturnLeaseRequest.Builder request) {
+            InodeId inode,
+            LeaseEntry entry,
+            ReturnLeaseRequest.Builder request,
+            CountDownLatch recalled) {
         ReturnLeaseRequest sent = request.setGeneration(entry.generation()).build();
         var taken = new AtomicBoolean();
         try {
             LeaseGrant left =
-                    queue.send(sent, reply -> taken.set(onReturned(inode, entry, sent, reply)))
+                    queue.send(
+                                    sent,
+                                    recalled,
+                                    reply -> taken.set(onReturned(inode, entry, sent, reply)))
                             .getLease();
             boolean lessThanAsked =
                     WireModes.fromWire(request.getKeep()) != LeaseMode.NONE

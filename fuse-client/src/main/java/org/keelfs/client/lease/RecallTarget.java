@@ -20,6 +20,12 @@ public interface RecallTarget {
     void beforeReturns(Collection<InodeId> inodes);
 
     /**
+     * More recalls will most likely follow. Sends the sizes of stored files, so that these recalls
+     * find nothing to send. Runs on a thread of its own: no recall waits for it.
+     */
+    void beforeMoreRecalls();
+
+    /**
      * The lease has no users any more. Flushes bytes, size and times, adds the hand-overs to the
      * request, and empties the caches except for what {@code keep} covers.
      *

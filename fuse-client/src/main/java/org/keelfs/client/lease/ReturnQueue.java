@@ -5,7 +5,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
@@ -24,6 +26,11 @@ final class ReturnQueue {
     /** Calls on their way before leases wait for each other. */
     private static final int CALLS = 2;
 
+    /**
+     * A call waits this long for leases of the same recall. Those of a small directory need less.
+     */
+    private static final long GATHER_MS = 2;
+
     private final MetadataSession session;
     private final ArrayDeque<Return> waiting = new ArrayDeque<>();
     private int calls;
@@ -41,9 +48,13 @@ final class ReturnQueue {
     /**
      * Returns a lease, and waits for the answer. Throws when the server does not answer.
      *
+     * @param recalled counts the leases of the same recall that have not come here yet
      * @param onArrival as for {@link MetadataSession#call}
      */
-    ReturnLeaseReply send(ReturnLeaseRequest request, Consumer<ReturnLeaseReply> onArrival) {
+    ReturnLeaseReply send(
+            ReturnLeaseRequest request,
+            CountDownLatch recalled,
+            Consumer<ReturnLeaseReply> onArrival) {
         var mine = new Return(request, onArrival, new CompletableFuture<>());
         boolean begins;
         synchronized (waiting) {
@@ -53,13 +64,23 @@ final class ReturnQueue {
                 calls++;
             }
         }
+        recalled.countDown();
         if (begins) {
+            gather(recalled);
             sendFirst();
         }
         try {
             return mine.answer.join();
         } catch (CompletionException e) {
             throw e.getCause() instanceof FsException fs ? fs : e;
+        }
+    }
+
+    private static void gather(CountDownLatch recalled) {
+        try {
+            boolean _ = recalled.await(GATHER_MS, TimeUnit.MILLISECONDS);
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
         }
     }
 
@@ -117,6 +138,9 @@ final class ReturnQueue {
     }
 
     private List<ReturnLeaseReply> call(List<Return> leases) {
+        if (leases.isEmpty()) {
+            return List.of(); // Another call has taken them along.
+        }
         if (leases.size() == 1) {
             Return one = leases.getFirst();
             return List.of(

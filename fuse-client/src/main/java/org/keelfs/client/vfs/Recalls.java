@@ -77,7 +77,13 @@ final class Recalls implements RecallTarget {
     }
 
     @Override
+    public void beforeMoreRecalls() {
+        writeBacks.sendStored();
+    }
+
+    @Override
     public void beforeReturns(Collection<InodeId> inodes) {
+
         var _ =
                 data.flushTogether(inodes)
                         .orTimeout(TOGETHER_MS, TimeUnit.MILLISECONDS)

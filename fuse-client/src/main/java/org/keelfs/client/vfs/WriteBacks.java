@@ -78,6 +78,11 @@ final class WriteBacks {
         send(inodes);
     }
 
+    /** Sends the changes of the files that the background has flushed. */
+    void sendStored() {
+        sendFlushed(data.takeFlushed());
+    }
+
     /**
      * Drops the bytes of closed files that are gone. Another mount may have removed such a file,
      * and kept it for a moment when the last handle here was closed ({@link KeptFiles}).
@@ -99,7 +104,7 @@ final class WriteBacks {
      */
     void sendSettled() {
         dropGone();
-        sendFlushed(data.takeFlushed());
+        sendStored();
         if (calls.incrementAndGet() % ACCESS_CALLS == 0) {
             unsent.addAll(accessed);
             accessed.removeAll(unsent);

@@ -11,6 +11,9 @@ public class NothingKept implements RecallTarget {
     public void beforeReturns(Collection<InodeId> inodes) {}
 
     @Override
+    public void beforeMoreRecalls() {}
+
+    @Override
     public boolean mayFillPages(InodeId inode) {
         return false;
     }

@@ -11,6 +11,7 @@ import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -84,7 +85,10 @@ class ReturnQueueTest {
                         long id = request.getInode();
                         begun.incrementAndGet();
                         ReturnLeaseReply reply =
-                                queue.send(request, r -> arrived.put(id, r.getLease().getInode()));
+                                queue.send(
+                                        request,
+                                        new CountDownLatch(1),
+                                        r -> arrived.put(id, r.getLease().getInode()));
                         answered.put(id, reply.getLease().getInode());
                     });
         }

@@ -375,6 +375,23 @@ final class RoundTripsTest {
         assertTrue(calls < 2, calls + " calls for each file");
     }
 
+    /**
+     * One by one, each directory takes a call for layouts and one for sizes. If the writer is slow,
+     * its files are stored by their age, which takes few calls too.
+     */
+    @Test
+    void aWriterStoresTheRestOfATreeThatAnotherMountLists() throws IOException {
+        int directories = 50;
+        for (int i = 0; i < 4 * directories; i++) {
+            Path parent = Files.createDirectories(cluster.mount(1).resolve("fresh/" + i / 4));
+            Files.writeString(parent.resolve("" + i), "hello\n");
+        }
+        double before = metadataCalls();
+        double _ = callsForEach(2, "[ $(find fresh -type f -size 6c | wc -l) = 200 ]");
+        double calls = (metadataCalls() - before) / directories;
+        assertTrue(calls < 1, calls + " calls for each directory");
+    }
+
     /** As a database does. Each frame would be a forced write at its node. */
     @Test
     void scatteredSectorsOfAnFsyncGoInOneFrame() {
