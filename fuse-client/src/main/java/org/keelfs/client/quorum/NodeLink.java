@@ -271,7 +271,6 @@ final class NodeLink {
             return;
         }
         try {
-
             answer(frame, reply);
         } finally {
             reply.release();
@@ -304,7 +303,6 @@ final class NodeLink {
     }
 
     private void fail(Frame frame, @Nullable Throwable thrown) {
-
         Throwable cause = thrown == null ? null : Futures.cause(thrown);
         String why =
                 node

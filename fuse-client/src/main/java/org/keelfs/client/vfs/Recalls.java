@@ -78,12 +78,15 @@ final class Recalls implements RecallTarget {
 
     @Override
     public void beforeMoreRecalls() {
-        writeBacks.sendStored();
+        try {
+            writeBacks.sendStored();
+        } catch (FsException e) {
+            LOG.debug("Sizes wait for their recalls: {}", e.getMessage());
+        }
     }
 
     @Override
     public void beforeReturns(Collection<InodeId> inodes) {
-
         var _ =
                 data.flushTogether(inodes)
                         .orTimeout(TOGETHER_MS, TimeUnit.MILLISECONDS)
