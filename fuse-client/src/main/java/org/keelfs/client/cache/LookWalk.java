@@ -1,9 +1,9 @@
 package org.keelfs.client.cache;
 
 /**
- * Decides how many leases to get at once for a program that goes through a directory in order, such
- * as {@code ls -l} or {@code rm -r}. Positions are those of the directory's entries. Pure; guarded
- * by itself.
+ * Decides how many leases to get at once for a program that goes through a directory, such as
+ * {@code ls -l} or {@code rm -r}. Positions are those of the directory's entries. Pure; guarded by
+ * itself.
  */
 public final class LookWalk {
     /** The first files are asked for one by one: many programs need no more. */
@@ -16,6 +16,7 @@ public final class LookWalk {
     /** The program may leave out files: this mount knows them, or their names do not fit. */
     private static final int STEP_MAX = 16;
 
+    private final Jumps jumps = new Jumps();
     private long missed;
     private long known;
     private int row;
@@ -31,7 +32,12 @@ public final class LookWalk {
             return asked ? 1 : files;
         }
         asked = false;
-        row = goesOn(position) ? row + 1 : 1;
+        if (goesOn(position)) {
+            row++;
+        } else {
+            row = 1;
+            jumps.onJump();
+        }
         files = row <= ALONE ? 1 : Math.min(GROWTH * files, FILES_MAX);
         missed = position;
         known = position;
@@ -61,12 +67,27 @@ public final class LookWalk {
             known = position;
             row = ALONE;
             files = ARRIVED_FILES / GROWTH;
+            jumps.expect(ARRIVED_FILES);
         }
     }
 
-    /** Whether the lease at this position came together with that of an earlier file. */
+    /**
+     * Whether to ask for all files, because the program uses many of them in another order.
+     *
+     * @param entries of the directory; 0 when they are not all known
+     */
+    public synchronized boolean wantsAll(int entries) {
+        return jumps.isDue(entries);
+    }
+
+    /** Like {@link #wantsAll}, and the caller then asks for them. True once at most. */
+    public synchronized boolean takeAll(int entries) {
+        return jumps.takeAll(entries);
+    }
+
+    /** Whether the lease at this position came together with that of another file. */
     public synchronized boolean gotAhead(long position) {
-        return missed != 0 && position > missed && position <= known;
+        return jumps.areAllTaken() || (missed != 0 && position > missed && position <= known);
     }
 
     /** Whether a miss at this position would ask for many files. */

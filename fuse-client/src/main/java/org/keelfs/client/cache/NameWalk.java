@@ -20,22 +20,30 @@ public final class NameWalk {
     /** Lookups in a larger directory may never meet the listed entries. */
     static final int ENTRIES_MAX = 4_096;
 
-    private long lookups;
+    /**
+     * Misses count together only if the mount had at most so many others between them. A program
+     * that picks files at random among millions gains nothing from listings.
+     */
+    private static final int BETWEEN_MAX = 16;
+
+    private long lastMiss;
     private long misses;
     private int listed;
 
-    /** A program looks up a name. Returns whether programs have looked up many names here. */
-    public synchronized boolean onLookup() {
-        return ++lookups >= MANY;
+    /** Whether {@link #onMissed} has ever asked for entries. */
+    public synchronized boolean hasListed() {
+        return listed > 0;
     }
 
     /**
      * The cache does not know a name. Returns the number of entries to list now, or 0.
      *
-     * @param arrives whether the program has just looked up many names in another directory
+     * @param number of this miss among those in all directories of the mount
+     * @param arrives whether the program has just used the listing of another directory
      */
-    public synchronized int onMissed(boolean arrives) {
-        misses++;
+    public synchronized int onMissed(long number, boolean arrives) {
+        misses = number - lastMiss <= BETWEEN_MAX + 1 ? misses + 1 : 1;
+        lastMiss = number;
         boolean due = listed == 0 ? arrives || misses >= MANY : misses * ENTRIES_PER_MISS > listed;
         if (!due || listed >= ENTRIES_MAX) {
             return 0;

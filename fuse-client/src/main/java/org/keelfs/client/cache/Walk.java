@@ -17,18 +17,7 @@ public final class Walk {
     /** The program may leave out files: others have made them, or their names do not fit. */
     private static final int STEP_MAX = 16;
 
-    /** A program that jumps gets all files of a directory up to this size. */
-    static final int ALL_MAX = 1_024;
-
-    /**
-     * The program gets all files after reading one in so many. A file by itself costs as much as
-     * five in a batch. So a wrong guess costs about three times as much as the program's reads so
-     * far.
-     */
-    static final int ALL_SHARE = 16;
-
-    private static final int JUMPS_MIN = 4;
-
+    private final Jumps jumps = new Jumps();
     private long last;
     private int row;
     private int files;
@@ -38,8 +27,6 @@ public final class Walk {
 
     private long end;
     private boolean busy;
-    private long jumps;
-    private boolean allTaken;
 
     /** The program has read the file at this position. Returns the size of a batch to get now. */
     public synchronized int onRead(long position) {
@@ -49,7 +36,7 @@ public final class Walk {
         boolean goesOn = position > last && position - last <= STEP_MAX;
         last = position;
         if (!goesOn) {
-            jumps++;
+            jumps.onJump();
             row = 1;
             files = 0;
             next = 0;
@@ -73,13 +60,7 @@ public final class Walk {
      * @param entries of the directory; 0 when they are not all known
      */
     public synchronized boolean takeAll(int entries) {
-        boolean due =
-                !allTaken
-                        && entries > 0
-                        && entries <= ALL_MAX
-                        && jumps >= Math.max(JUMPS_MIN, entries / ALL_SHARE);
-        allTaken |= due;
-        return due;
+        return jumps.takeAll(entries);
     }
 
     /** Whether the program has read some files in their order. */

@@ -260,15 +260,19 @@ final class DirectoryOperations {
      * Caches entries behind a position, with their attributes. Other mounts give back their leases
      * for that. Waits.
      *
-     * @param entries number of them, 512 at most
+     * @param entries number of them; each 512 take a call
      * @param mode of the leases on all entries but directories
      * @return position of the last one
      */
     long loadBehind(InodeId directory, long position, int entries, LeaseMode mode) {
-        var request = entriesBehind(directory, position).setAttributes(true).setRecall(true);
-        request.setWrite(mode == LeaseMode.WRITE);
-        List<Listed> listed = fetch(request.setLimit(entries)).entries();
-        return listed.isEmpty() ? position : listed.getLast().child().position();
+        long last = position;
+        for (int left = entries; left > 0; left -= PAGE_ENTRIES) {
+            var request = entriesBehind(directory, last).setAttributes(true).setRecall(true);
+            request.setWrite(mode == LeaseMode.WRITE).setLimit(Math.min(left, PAGE_ENTRIES));
+            List<Listed> listed = fetch(request).entries();
+            last = listed.isEmpty() ? last : listed.getLast().child().position();
+        }
+        return last;
     }
 
     /**

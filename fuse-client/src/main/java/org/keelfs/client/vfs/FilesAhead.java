@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -15,11 +16,13 @@ import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.LookWalk;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.cache.MetadataCache.LastSeen;
+import org.keelfs.client.cache.NameWalk;
 import org.keelfs.client.cache.Walk;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
@@ -41,6 +44,7 @@ final class FilesAhead {
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
+    private final AtomicLong missedNames = new AtomicLong();
     private final LastWalk lookups = new LastWalk();
     private final LastWalk reads = new LastWalk();
     private final LastWalk changes = new LastWalk();
@@ -127,14 +131,16 @@ final class FilesAhead {
             return;
         }
         CachedDirectory directory = cache.directory(parent);
-        if (directory.find(name) == null) {
+        NameWalk walk = directory.lookups();
+        Child known = directory.find(name);
+        if (known == null) {
             call.beforeWait();
-            int entries = directory.lookups().onMissed(lookups.goesOn(call));
+            int entries = walk.onMissed(missedNames.incrementAndGet(), lookups.goesOn(call));
             if (entries > 0) {
                 unlessRemoved(() -> directories.listBehind(parent, directory.knownTo(), entries));
             }
-        }
-        if (directory.lookups().onLookup()) {
+        } else if (walk.hasListed() && known.type() != FileType.DIRECTORY) {
+            // A directory says nothing: each path to a single file leads through some.
             lookups.onStep(call);
         }
     }
@@ -185,16 +191,20 @@ final class FilesAhead {
 
     private void lease(Call call, InodeId inode, Located file, LookWalk walk, LeaseMode mode) {
         int files = walk.onMissed(file.position);
-        if (files > 1) {
-            call.beforeWait();
-            unlessRemoved(
-                    () -> {
-                        long last =
-                                directories.loadBehind(file.parent, file.position - 1, files, mode);
-                        walk.onAsked(
-                                last, leases.covers(inode, mode) && reader.cached(inode) != null);
-                    });
+        int entries = file.directory.completeSize();
+        if (files == 1 && !walk.wantsAll(entries)) {
+            return;
         }
+        call.beforeWait();
+        unlessRemoved(
+                () -> {
+                    long last =
+                            walk.takeAll(entries)
+                                    ? directories.loadBehind(file.parent, 0, entries, mode)
+                                    : directories.loadBehind(
+                                            file.parent, file.position - 1, files, mode);
+                    walk.onAsked(last, leases.covers(inode, mode) && reader.cached(inode) != null);
+                });
     }
 
     /**

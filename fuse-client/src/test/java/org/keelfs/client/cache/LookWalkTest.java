@@ -1,6 +1,7 @@
 package org.keelfs.client.cache;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
@@ -29,6 +30,24 @@ class LookWalkTest {
         for (long position : new long[] {5, 300, 2, 90, 40, 1_000}) {
             assertEquals(1, ask(position));
         }
+    }
+
+    @Test
+    void aProgramThatJumpsOftenGetsAllFilesOnce() {
+        for (int position = 160; position > 150; position--) {
+            assertFalse(walk.wantsAll(160));
+            assertEquals(1, ask(position));
+        }
+        assertTrue(walk.takeAll(160));
+        assertFalse(walk.wantsAll(160));
+        assertTrue(walk.gotAhead(1));
+    }
+
+    @Test
+    void aProgramFromAnotherDirectoryGetsAllFilesOfASmallOne() {
+        walk.onArrived(100);
+        assertTrue(walk.wantsAll(100));
+        assertFalse(walk.wantsAll(1_000));
     }
 
     @Test

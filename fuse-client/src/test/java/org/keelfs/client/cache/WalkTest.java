@@ -39,7 +39,7 @@ class WalkTest {
 
     @Test
     void aProgramThatJumpsThroughASmallListedDirectoryGetsAllOfItOnce() {
-        int entries = 5 * Walk.ALL_SHARE;
+        int entries = 5 * Jumps.ALL_SHARE;
         assertEquals(0, read(70, 60, 50, 40));
         assertFalse(walk.takeAll(entries));
         assertEquals(0, read(30));
@@ -50,10 +50,10 @@ class WalkTest {
 
     @Test
     void aLargeDirectoryIsNeverReadWhole() {
-        for (int position = Walk.ALL_MAX; position > 0; position--) {
+        for (int position = Jumps.ALL_MAX; position > 0; position--) {
             assertEquals(0, read(position));
         }
-        assertFalse(walk.takeAll(Walk.ALL_MAX + 1));
+        assertFalse(walk.takeAll(Jumps.ALL_MAX + 1));
     }
 
     @Test

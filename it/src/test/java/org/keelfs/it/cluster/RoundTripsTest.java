@@ -281,6 +281,28 @@ final class RoundTripsTest {
         cluster.shell("[ ! -e theirs ]", SHELL).orThrow();
     }
 
+    /** As rsync --delete does. One by one, each file takes two calls. */
+    @Test
+    void filesOfAnotherMountAreRemovedTogetherInAnyOrder() {
+        String make = "mkdir -p back/{1..4}; for f in back/{1..4}/{10..59}; do echo a > $f; done";
+        cluster.shell(make, SHELL).orThrow();
+        double calls = callsForEach(2, "find back | sort -r | xargs rm -d");
+        assertTrue(calls < OTHERS, calls + " calls for each removal");
+        cluster.shell("[ ! -e back ]", SHELL).orThrow();
+    }
+
+    /** Each listed entry would cost time at the server, and a lease. */
+    @Test
+    void singleFilesOfManyDirectoriesComeAlone() {
+        String make = "mkdir -p single/{100..149}; touch single/{100..149}/{1..20}; sync single";
+        cluster.shell(make, SHELL).orThrow();
+        String listings = "keelfs_rpc_calls_total{method=\"read_directory\"";
+        double before = sum(listings, "mount2");
+        double _ = callsForEach(2, "stat single/{100..149}/7");
+        double calls = sum(listings, "mount2") - before;
+        assertTrue(calls > 0 && calls < 5, calls + " listings");
+    }
+
     @Test
     void aFileIsWrittenAnewWithoutTheServer() {
         String write = "for i in {1..200}; do echo %s > anew/$i; done";
