@@ -44,7 +44,7 @@ jvm_flags() {
         # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
         storage-node) JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
         metadata-server)
-            JVM_FLAGS+=(-Xms64m -Xmn24m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1
+            JVM_FLAGS+=(-Xms56m -Xmn16m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1
                 # The dashboard takes connections from browsers.
                 -Dsun.net.httpserver.maxReqTime=20 -Djdk.httpserver.maxConnections=300)
             ;;

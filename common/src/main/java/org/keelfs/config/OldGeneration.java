@@ -11,8 +11,12 @@ import java.util.concurrent.locks.LockSupport;
  * above the usual need, so garbage would take most of the resident memory (decision 0122).
  */
 public final class OldGeneration {
-    /** Growth that is always allowed. Less would mean many collections for little memory. */
-    private static final long GROWTH_BYTES_MIN = 32 << 20;
+    /**
+     * Growth that is always allowed. Less would mean many collections for little memory. A small
+     * heap is collected quickly.
+     */
+    private static final long GROWTH_BYTES_MIN =
+            Math.clamp(Runtime.getRuntime().maxMemory() / 10, 16 << 20, 32 << 20);
 
     private static final long LOOK_NS = 1_000_000_000;
 

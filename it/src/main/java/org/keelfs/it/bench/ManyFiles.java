@@ -17,10 +17,11 @@ import java.util.Random;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR FILES [PICTURE]}.
- * UP is the script that starts the cluster in DIR. The files are made through a mount. Each has 64
- * MiB and one written sector. After each step all processes are killed and started again, so that
- * their caches are empty. Throws when a file is missing or wrong.
+ * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR NODES FILES
+ * [PICTURE]}. UP is the script that starts the cluster in DIR. Each of the NODES has a replica of
+ * each file. The files are made through a mount. Each has 64 MiB and one written sector. After each
+ * step all processes are killed and started again, so that their caches are empty. Throws when a
+ * file is missing or wrong.
  */
 public final class ManyFiles {
     private static final int FIRST_STEP = 10_000;
@@ -36,6 +37,7 @@ public final class ManyFiles {
     private final Path up;
     private final Path cluster;
     private final Path mount;
+    private final String nodes;
 
     /** By the name of the figure, then by the number of files. */
     private final Map<String, Map<String, Double>> figures = new LinkedHashMap<>();
@@ -47,15 +49,16 @@ public final class ManyFiles {
         void run(int number) throws IOException;
     }
 
-    private ManyFiles(Path up, Path cluster) {
+    private ManyFiles(Path up, Path cluster, String nodes) {
+        this.nodes = nodes;
         this.up = up;
         this.cluster = cluster;
         this.mount = cluster.resolve("mnt");
     }
 
     public static void main(String[] args) throws IOException {
-        var run = new ManyFiles(Path.of(args[0]), Path.of(args[1]));
-        int files = Integer.parseInt(args[2]);
+        var run = new ManyFiles(Path.of(args[0]), Path.of(args[1]), args[2]);
+        int files = Integer.parseInt(args[3]);
         run.start();
         for (int made = 0; made < files; ) {
             int next = (int) Math.min(files, Math.max(FIRST_STEP, 10L * made));
@@ -63,10 +66,10 @@ public final class ManyFiles {
             made = next;
         }
         run.print();
-        if (args.length > 3) {
+        if (args.length > 4) {
             var chart = new BarChart(run.steps);
             run.figures.forEach(chart::add);
-            Files.writeString(Path.of(args[3]), chart.svg());
+            Files.writeString(Path.of(args[4]), chart.svg());
         }
         run.oneDirectory(Math.min(files, FLAT_MAX));
     }
@@ -182,7 +185,15 @@ public final class ManyFiles {
     }
 
     private void start() {
-        var command = List.of(up.toString(), "--dir", cluster.toString());
+        var command =
+                List.of(
+                        up.toString(),
+                        "--dir",
+                        cluster.toString(),
+                        "--nodes",
+                        nodes,
+                        "--replicas",
+                        nodes);
         Shell.run(Path.of("/"), Map.of("KEELFS_TRAIN", "off"), command, TIMEOUT).orThrow();
     }
 

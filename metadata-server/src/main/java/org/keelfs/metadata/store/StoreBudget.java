@@ -13,5 +13,5 @@ public record StoreBudget(long blockCacheBytes, long memtableBytes, long walByte
      * For a server with less than 250 MiB when idle. This budget holds the hot rows of about
      * 200,000 inodes.
      */
-    public static final StoreBudget SMALL = new StoreBudget(32L << 20, 24L << 20, 128L << 20);
+    public static final StoreBudget SMALL = new StoreBudget(32L << 20, 16L << 20, 128L << 20);
 }
