@@ -21,8 +21,8 @@ public final class NameWalk {
     static final int ENTRIES_MAX = 4_096;
 
     /**
-     * Misses count together only if the mount had at most so many others between them. A program
-     * that picks files at random among millions gains nothing from listings.
+     * A further miss counts only if the mount had at most so many others since the last one here. A
+     * program that picks files at random among millions gains nothing from listings.
      */
     private static final int BETWEEN_MAX = 16;
 
@@ -30,9 +30,17 @@ public final class NameWalk {
     private long misses;
     private int listed;
 
-    /** Whether {@link #onMissed} has ever asked for entries. */
-    public synchronized boolean hasListed() {
-        return listed > 0;
+    /**
+     * Whether the mount is listing this directory for a program.
+     *
+     * @param number of the last miss in any directory of the mount
+     */
+    public synchronized boolean isListing(long number) {
+        return listed > 0 && isRecent(number);
+    }
+
+    private boolean isRecent(long number) {
+        return number - lastMiss <= BETWEEN_MAX;
     }
 
     /**
@@ -42,7 +50,9 @@ public final class NameWalk {
      * @param arrives whether the program has just used the listing of another directory
      */
     public synchronized int onMissed(long number, boolean arrives) {
-        misses = number - lastMiss <= BETWEEN_MAX + 1 ? misses + 1 : 1;
+        if (misses == 0 || isRecent(number - 1)) {
+            misses++;
+        }
         lastMiss = number;
         boolean due = listed == 0 ? arrives || misses >= MANY : misses * ENTRIES_PER_MISS > listed;
         if (!due || listed >= ENTRIES_MAX) {

@@ -139,7 +139,7 @@ final class FilesAhead {
             if (entries > 0) {
                 unlessRemoved(() -> directories.listBehind(parent, directory.knownTo(), entries));
             }
-        } else if (walk.hasListed() && known.type() != FileType.DIRECTORY) {
+        } else if (walk.isListing(missedNames.get()) && known.type() != FileType.DIRECTORY) {
             // A directory says nothing: each path to a single file leads through some.
             lookups.onStep(call);
         }

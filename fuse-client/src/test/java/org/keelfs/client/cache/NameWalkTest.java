@@ -1,6 +1,7 @@
 package org.keelfs.client.cache;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
@@ -20,6 +21,13 @@ class NameWalkTest {
             number += 100;
             assertEquals(0, miss(false));
         }
+    }
+
+    @Test
+    void aListingOfLongAgoIsNoSignOfAWalk() {
+        assertEquals(64, miss(true));
+        assertTrue(walk.isListing(number));
+        assertFalse(walk.isListing(number + 100));
     }
 
     @Test

@@ -93,12 +93,18 @@ public final class ReplicaCensus {
     /** Counts the next rows. */
     public void tick() {
         long nowNs = clock.nanoTime();
-        boolean hurried = !waiting.isEmpty() || !served.isEmpty();
-        for (int step = 0; step < (hurried ? HURRIED_STEPS : 1); step++) {
-            if (hurried || nowNs - dueNs >= 0) {
+        if (isAwaited()) {
+            for (int step = 0; step < HURRIED_STEPS && isAwaited(); step++) {
                 step(nowNs);
             }
+        } else if (nowNs - dueNs >= 0) {
+            step(nowNs);
         }
+    }
+
+    /** Before the first count, nobody can tell whether all data is safe. */
+    private boolean isAwaited() {
+        return !complete || !waiting.isEmpty() || !served.isEmpty();
     }
 
     private void step(long nowNs) {
