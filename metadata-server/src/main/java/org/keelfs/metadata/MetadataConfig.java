@@ -104,7 +104,7 @@ public record MetadataConfig(
                 int storeCacheMib,
         @Setting(
                         doc = "Memory for rows not yet in sorted files, MiB",
-                        value = "24",
+                        value = "16",
                         min = 4,
                         max = 65_536)
                 int storeMemtableMib,

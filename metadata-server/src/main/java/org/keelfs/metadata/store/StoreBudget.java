@@ -9,6 +9,6 @@ package org.keelfs.metadata.store;
  *     recovery
  */
 public record StoreBudget(long blockCacheBytes, long memtableBytes, long walBytes) {
-    /** For a server below 256 MiB. This budget holds the hot rows of about 150,000 inodes. */
-    public static final StoreBudget SMALL = new StoreBudget(24L << 20, 16L << 20, 128L << 20);
+    /** The default settings, for tests. This budget holds the hot rows of about 200,000 inodes. */
+    public static final StoreBudget SMALL = new StoreBudget(32L << 20, 16L << 20, 128L << 20);
 }
