@@ -35,9 +35,12 @@ final class Alerts {
 
     /**
      * @param told alerts that were sent before this server started
+     * @param nowMs the start of this server, milliseconds since 1970
      */
-    Alerts(Map<String, Known> told) {
-        known.putAll(told);
+    Alerts(Map<String, Known> told, long nowMs) {
+        // The nodes have not reported yet. So a matter that is missing now need not be over.
+        told.forEach(
+                (key, was) -> known.put(key, new Known(was.text, was.sinceMs, nowMs, was.told)));
     }
 
     /** Returns what to send now. */

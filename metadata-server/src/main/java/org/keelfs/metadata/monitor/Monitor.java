@@ -83,7 +83,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         this.sender = sender;
         this.directory = directory;
         this.space = new SpaceHistory(directory.resolve(SPACE_FILE));
-        this.alerts = new Alerts(readAlerts());
+        this.alerts = new Alerts(readAlerts(), System.currentTimeMillis());
     }
 
     private Map<String, Known> readAlerts() {

@@ -35,7 +35,7 @@ final class AlertsTest {
     private static final List<Concern> NONE = List.of();
     private static final long MINUTE = 60_000;
 
-    private final Alerts alerts = new Alerts(Map.of());
+    private final Alerts alerts = new Alerts(Map.of(), 0);
 
     private static List<Concern> silent(String text) {
         return List.of(new Concern("silent:1", text, Duration.ofMinutes(1)));
@@ -79,9 +79,21 @@ final class AlertsTest {
     void aRestartOfTheServerRepeatsNothing() {
         alerts.onConcerns(silent("silent"), 0);
         assertEquals(1, alerts.onConcerns(silent("silent"), MINUTE).size());
-        var next = new Alerts(alerts.told());
+        var next = new Alerts(alerts.told(), 2 * MINUTE);
         assertEquals(List.of(), next.onConcerns(silent("silent"), 2 * MINUTE));
         assertEquals(List.of(true), over(next.onConcerns(NONE, 4 * MINUTE)));
+    }
+
+    /**
+     * A large store takes many seconds to open. Until then the server knows nothing of its disk.
+     */
+    @Test
+    void aRestartOfTheServerEndsNothing() {
+        var full = List.of(new Concern("full:1", "almost full", Duration.ZERO));
+        assertEquals(1, alerts.onConcerns(full, 0).size());
+        var next = new Alerts(alerts.told(), 60 * MINUTE);
+        assertEquals(List.of(), next.onConcerns(NONE, 60 * MINUTE));
+        assertEquals(List.of(), next.onConcerns(full, 60 * MINUTE + 20_000));
     }
 
     @Test
