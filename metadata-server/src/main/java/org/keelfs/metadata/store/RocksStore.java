@@ -236,6 +236,11 @@ public final class RocksStore implements AutoCloseable {
                         .setMemtablePrefixBloomSizeRatio(0.02)
                         .setMemtableWholeKeyFiltering(true)
                         .setCompressionType(CompressionType.LZ4_COMPRESSION)
+                        // Each flush has some old keys, such as a directory's. So a compaction of a
+                        // few small files rewrites the whole first level, by default 256 MiB.
+                        .setMaxBytesForLevelBase(budget.memtableBytes())
+                        .setTargetFileSizeBase(budget.memtableBytes() / 2)
+                        .setTargetFileSizeMultiplier(2)
                         .setLevelCompactionDynamicLevelBytes(true));
     }
 
