@@ -59,7 +59,7 @@ final class KernelNames {
     private static final long COMES_BACK_NS = 10_000_000_000L;
 
     /** When it has come back, it may ask more than once within this time. */
-    private static final long SECOND_ATTEMPT_NS = 200_000_000;
+    static final long SECOND_ATTEMPT_NS = 200_000_000;
 
     /** Pause between two checks for a call that keeps the names from expiring. */
     private static final long LOOK_MS = 50;
@@ -75,6 +75,12 @@ final class KernelNames {
 
         /** Threads that got ESTALE, and until when their calls count as a second attempt. */
         private final Map<Integer, Long> staleRetryUntilNs = new HashMap<>();
+
+        /**
+         * Threads whose second attempt has met the present expiry. It is still that attempt however
+         * long it takes: their next call waits for the end of the expiry.
+         */
+        private final Set<Integer> repeating = new HashSet<>();
 
         /** Removed from the table. */
         private boolean forgotten;
@@ -223,6 +229,7 @@ final class KernelNames {
             total.addAndGet(-CachedDirectory.weight(names));
             if (names.isEmpty()) {
                 told.expiring = false;
+                told.repeating.clear();
                 told.notifyAll();
             }
             return names;
@@ -267,11 +274,17 @@ final class KernelNames {
         if (thread == 0) {
             return false; // The kernel itself asks, or a thread of another PID namespace.
         }
+        if (told.repeating.contains(thread)) {
+            return true;
+        }
         long now = System.nanoTime();
         told.staleRetryUntilNs.values().removeIf(untilNs -> now - untilNs > 0);
         Long untilNs = told.staleRetryUntilNs.get(thread);
         long leftNs = untilNs == null ? COMES_BACK_NS : Math.min(untilNs - now, SECOND_ATTEMPT_NS);
         told.staleRetryUntilNs.put(thread, now + leftNs);
+        if (untilNs != null) {
+            told.repeating.add(thread);
+        }
         return untilNs != null;
     }
 
@@ -281,8 +294,9 @@ final class KernelNames {
         for (var e : directories.entrySet()) {
             Directory told = e.getValue();
             synchronized (told) {
+                told.staleRetryUntilNs.values().removeIf(untilNs -> now - untilNs > 0);
                 boolean over = now - told.untilNs > 0 && now - told.quietUntilNs > 0;
-                if (over && !told.expiring) {
+                if (over && !told.expiring && told.staleRetryUntilNs.isEmpty()) {
                     told.forgotten = true;
                     total.addAndGet(-CachedDirectory.weight(told.names));
                     directories.remove(e.getKey(), told);

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -123,6 +124,40 @@ final class KernelNamesTest {
         assertTrue(names.areUsable(DIRECTORY), "nobody waits for the rest");
         tasks.remove().run();
         assertEquals(Collections.nCopies(4, "7/name"), kernel.expired);
+    }
+
+    /** rename(2) asks several times, and each answer may wait for a server that restarts. */
+    @Test
+    void aSlowSecondAttemptIsNotSentBack() throws InterruptedException {
+        assertTrue(names.tell(DIRECTORY, NAME) > 0);
+        recall(DIRECTORY);
+        kernel.lockedByAsker = true;
+        assertThrows(FsException.class, () -> names.awaitExpired(call(true), DIRECTORY));
+        names.awaitExpired(call(true), DIRECTORY);
+        TimeUnit.NANOSECONDS.sleep(2 * KernelNames.SECOND_ATTEMPT_NS);
+        names.awaitExpired(call(true), DIRECTORY);
+
+        tasks.remove().run();
+        assertTrue(names.tell(OTHER, NAME) > 0);
+        names.move(OTHER, NAME, DIRECTORY, MOVED);
+        assertThrows(
+                FsException.class, () -> names.awaitExpired(call(true), DIRECTORY), "a new call");
+    }
+
+    @Test
+    void aSecondAttemptMayComeAfterTheEndOfTheLease() throws InterruptedException {
+        var brief = new KernelNames(_ -> 1, tasks::add, kernel);
+        assertTrue(brief.tell(DIRECTORY, NAME) > 0);
+        brief.takeBack(DIRECTORY);
+        kernel.lockedByAsker = true;
+        assertThrows(FsException.class, () -> brief.awaitExpired(call(true), DIRECTORY));
+        tasks.remove().run();
+        TimeUnit.NANOSECONDS.sleep(KernelNames.QUIET_NS);
+        brief.sweep();
+
+        assertTrue(brief.tell(DIRECTORY, NAME) > 0);
+        brief.takeBack(DIRECTORY);
+        brief.awaitExpired(call(true), DIRECTORY);
     }
 
     /** The kernel repeats a call after ESTALE only once. */
