@@ -102,7 +102,7 @@ public final class ReplicaCensus {
         }
     }
 
-    /** Before the first count, nobody can tell whether all data is safe. */
+    /** The server needs the first count to tell whether all data is safe. */
     private boolean isAwaited() {
         return !complete || !waiting.isEmpty() || !served.isEmpty();
     }
