@@ -38,6 +38,7 @@ public final class DirectoryBench {
     private static final int TRANSACTIONS = 500;
     private static final int THREADS = 4;
     private static final int LIFE_ROUNDS = 20;
+    private static final int WARM_UP_MIB = 1024;
 
     /** Mounts have sent everything by then, and nodes have dropped removed chunks. */
     private static final Duration LATE_WORK = Duration.ofSeconds(6);
@@ -107,6 +108,7 @@ public final class DirectoryBench {
                                                             directories.get(label)))
                                     .toList());
             var bench = new DirectoryBench(sizeMib, elsewhere);
+            directories.values().forEach(bench::warmUp);
             bench.compare(directories, rounds, chart);
             if (!pids.isEmpty()) {
                 bench.printCpuTimes(directories.values().iterator().next(), Path.of(pids));
@@ -152,6 +154,14 @@ public final class DirectoryBench {
     private Named shared(String name, SharedWorkload workload) {
         return new Named(
                 name, "1/s", d -> workload.run(new SharedFiles(d, elsewhere.getOrDefault(d, d))));
+    }
+
+    /** New JVMs are still compiling. The table is about a cluster that has worked for a while. */
+    private void warmUp(Path directory) {
+        var warmUp = new Named("the warm-up", "MiB/s", this::readElsewhere);
+        for (int mib = 0; mib < WARM_UP_MIB; mib += sizeMib) {
+            double _ = run(warmUp, directory.toString(), directory);
+        }
     }
 
     private void compare(Map<String, Path> directories, int rounds, BarChart chart) {
