@@ -117,18 +117,20 @@ final class ReplicaCheck {
                 CompletableFuture.completedFuture(rows)
                         .thenComposeAsync(query::ask, executor)
                         .join();
-        Map<ChunkId, Long> epochs = new HashMap<>();
-        rows(rows.stream().map(ChunkRow::id).toList())
-                .forEach(row -> epochs.put(row.id(), row.epoch()));
+
         List<Verdict> bad = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
             Verdict verdict = Verdict.of(row, replicas.get(i), () -> isWritten(row));
-            // Skip chunks that were deleted or got a new epoch: nodes may have refused the query.
-            if (verdict != null && Objects.equals(epochs.get(row.id()), row.epoch())) {
+            if (verdict != null) {
                 bad.add(verdict);
             }
         }
+        // Skip chunks that were deleted or got a new epoch: nodes may have refused the query.
+        Map<ChunkId, Long> epochs = new HashMap<>();
+        rows(bad.stream().map(verdict -> verdict.row().id()).toList())
+                .forEach(row -> epochs.put(row.id(), row.epoch()));
+        bad.removeIf(v -> !Objects.equals(epochs.get(v.row().id()), v.row().epoch()));
         return bad;
     }
 

@@ -48,6 +48,17 @@ public final class MoveChooser {
     /** Urgency by replica set. There are far fewer sets than chunks. */
     private final Map<ReplicaSet, Integer> known = new HashMap<>();
 
+    private final Map<ReplicaSet, Obstacle> obstacles = new HashMap<>();
+
+    /** Why no replica of a chunk can move now. */
+    public enum Obstacle {
+        NONE,
+        /** Too few replicas live to seal the chunk. */
+        NO_MAJORITY,
+        /** No node can take a replica, or no move makes it better. */
+        NO_TARGET
+    }
+
     /**
      * A replica that moves.
      *
@@ -96,6 +107,19 @@ public final class MoveChooser {
             return MACHINE;
         }
         return toEmptierDisk(members) == null ? NONE : FILL;
+    }
+
+    /** What keeps a chunk on these nodes from moving. */
+    public Obstacle obstacle(ReplicaSet replicas) {
+        return obstacles.computeIfAbsent(replicas, this::obstacleOf);
+    }
+
+    private Obstacle obstacleOf(ReplicaSet replicas) {
+        if (members(replicas).stream().filter(Candidate::alive).count() < replicas.majority()) {
+            return Obstacle.NO_MAJORITY;
+        }
+        // The seed only picks one of equally good nodes.
+        return choose(replicas, 0) == null ? Obstacle.NO_TARGET : Obstacle.NONE;
     }
 
     /**

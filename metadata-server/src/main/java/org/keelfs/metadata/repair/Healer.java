@@ -4,6 +4,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -170,18 +171,26 @@ public final class Healer {
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
         }
-        var chooser =
-                new MoveChooser(
-                        nodes.places(nowNs),
-                        nodes.candidates(nowNs),
-                        leaving,
-                        nodes.replacements());
+        MoveChooser chooser = chooser(nowNs);
         for (int step = 0; step < STEPS && !round.isWalked(); step++) {
             var rows = log.read(tables -> tables.chunksAfter(round.last(), STEP_ROWS));
             round.onRows(rows, rows.size() < STEP_ROWS, chooser);
         }
         if (round.isWalked()) {
-            beginMoves(chooser, nowNs);
+            beginMoves(chooser, MOVES_PER_NODE * living.size(), nowNs);
+        }
+    }
+
+    private MoveChooser chooser(long nowNs) {
+        return new MoveChooser(
+                nodes.places(nowNs), nodes.candidates(nowNs), leaving, nodes.replacements());
+    }
+
+    /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
+    private void moveOn() {
+        if (bytesPerSecond != 0 && round.isWalked()) {
+            long nowNs = clock.nanoTime();
+            beginMoves(chooser(nowNs), quietMovesMax(), nowNs);
         }
     }
 
@@ -201,10 +210,12 @@ public final class Healer {
         }
     }
 
-    private void beginMoves(MoveChooser chooser, long nowNs) {
+    private void beginMoves(MoveChooser chooser, int movesMax, long nowNs) {
         var wish = round.first();
         for (int tried = 0; tried < TRIES; tried++) {
-            if (wish == null || moving.size() >= movesMax(wish)) {
+            // Disks get equally full without haste.
+            boolean fills = wish != null && wish.urgency() == MoveChooser.FILL;
+            if (wish == null || moving.size() >= (fills ? quietMovesMax() : movesMax)) {
                 break;
             }
             round.remove(wish);
@@ -219,15 +230,13 @@ public final class Healer {
                 forgetReplacedStores(nowNs);
             }
             neededBefore = round.needs();
-            round = new HealingRound();
+            round = round.next();
         }
     }
 
-    /** Disks get equally full without haste. */
-    private int movesMax(HealingRound.PendingMove wish) {
-        return wish.urgency() == MoveChooser.FILL
-                ? (living.size() + 1) / 2
-                : MOVES_PER_NODE * living.size();
+    /** So few moves at a time keep the queues short in which programs wait. */
+    private int quietMovesMax() {
+        return (living.size() + 1) / 2;
     }
 
     /**
@@ -252,13 +261,8 @@ public final class Healer {
 
     private void begin(ChunkId chunk, MoveChooser chooser, long nowNs) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
-        if (row == null || chooser.urgency(row.replicas()) >= MoveChooser.NONE) {
-            return; // The chunk was deleted, or need not move any more.
-        }
-        List<NodeId> members = row.replicas().nodes().stream().filter(living::contains).toList();
-        if (members.size() < row.replicas().majority()) {
-            round.miss("a node with another replica of " + chunk + " has to come back");
-            return;
+        if (row == null || !round.canMove(row, chooser)) {
+            return; // The chunk or the nodes have changed since the walk.
         }
         Long retry = retryNs.get(chunk);
         boolean waits = moving.contains(chunk) || (retry != null && nowNs - retry < 0);
@@ -269,19 +273,15 @@ public final class Healer {
         round.retrySoon();
         if (!waits && row.origin() != null) {
             // Open the copy. Its origin is on the same nodes, and cannot move before that.
-            var open = Reseal.open(row.replicas(), members.getFirst());
+            var members =
+                    row.replicas().nodes().stream().filter(node -> nodes.isAlive(node, nowNs));
+            var open = Reseal.open(row.replicas(), members.findFirst().orElseThrow());
             run(chunk, driver.change(row, open, bytesPerSecond), false);
         }
     }
 
     private void move(ChunkRow row, MoveChooser chooser) {
-        var move = chooser.choose(row.replicas(), row.id().value());
-        if (move == null) {
-            if (chooser.urgency(row.replicas()) < MoveChooser.RACK) {
-                round.miss("one more storage node with free space is needed");
-            }
-            return;
-        }
+        var move = Objects.requireNonNull(chooser.choose(row.replicas(), row.id().value()));
         round.retrySoon();
         progress.begin(clock.nanoTime());
         nodes.notePlaced(new ReplicaSet(List.of(move.target())));
@@ -327,10 +327,11 @@ public final class Healer {
         var _ =
                 order.whenCompleteAsync(
                         (bytes, failure) -> {
+                            end(chunk, failure);
                             if (failure == null && moves) {
                                 progress.onMoved(bytes);
+                                moveOn();
                             }
-                            end(chunk, failure);
                         },
                         executor);
     }

@@ -5,15 +5,20 @@ import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.placement.MoveChooser;
+import org.keelfs.metadata.placement.MoveChooser.Obstacle;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.ChunkRow;
 
 /**
  * One walk over all chunks, and the most urgent moves that it has found. The moves begin when the
  * walk is over. Pure.
+ *
+ * <p>A round may find more moves than it can keep. The next round then goes on behind the last one
+ * that was kept, and walks only until it has enough moves that are as urgent. So the chunks are not
+ * walked anew for each few thousand moves: a walk over ten million takes two minutes.
  */
 final class HealingRound {
-    /** Moves of one round, which take longer than a walk. The next round finds the rest. */
+    /** Moves of one round. The next round finds the rest. */
     static final int WISHES_MAX = 4_096;
 
     /** Pause before the next round while chunks are on their way or have to be tried again. */
@@ -30,6 +35,12 @@ final class HealingRound {
                     Comparator.comparingInt(PendingMove::urgency)
                             .thenComparing(PendingMove::chunk));
 
+    /** The last move of the round before, or null if this round walks from the first chunk. */
+    private final @Nullable PendingMove behind;
+
+    /** The last move of this round, or null if it has kept all moves that it could find. */
+    private @Nullable PendingMove cutAt;
+
     private long last;
     private boolean walked;
     private boolean unfinished;
@@ -41,6 +52,24 @@ final class HealingRound {
      * @param urgency by {@link MoveChooser}; smaller is first
      */
     record PendingMove(int urgency, ChunkId chunk) {}
+
+    /** A round that walks from the first chunk. */
+    HealingRound() {
+        behind = null;
+    }
+
+    private HealingRound(PendingMove behind, String needs) {
+        this.behind = behind;
+        this.needs = needs;
+        last = behind.chunk().value();
+        // The chunks in front need another look.
+        unfinished = true;
+    }
+
+    /** The round after this one. */
+    HealingRound next() {
+        return cutAt == null ? new HealingRound() : new HealingRound(cutAt, needs);
+    }
 
     /** The last chunk that the walk has seen; 0 before the first one. */
     long last() {
@@ -59,17 +88,32 @@ final class HealingRound {
      */
     void onRows(List<ChunkRow> rows, boolean end, MoveChooser chooser) {
         for (ChunkRow row : rows) {
-            int urgency = chooser.urgency(row.replicas());
-            if (urgency < MoveChooser.NONE) {
-                wishes.add(new PendingMove(urgency, row.id()));
+            if (canMove(row, chooser)) {
+                wishes.add(new PendingMove(chooser.urgency(row.replicas()), row.id()));
                 if (wishes.size() > WISHES_MAX) {
                     wishes.pollLast();
+                    cutAt = wishes.last();
                     unfinished = true;
                 }
             }
             last = row.id().value();
         }
-        walked = end;
+        walked = end || (behind != null && cutAt != null && cutAt.urgency() <= behind.urgency());
+    }
+
+    /** Whether a replica has to move and can. Notes the help that the chunk needs. */
+    boolean canMove(ChunkRow row, MoveChooser chooser) {
+        int urgency = chooser.urgency(row.replicas());
+        if (urgency >= MoveChooser.NONE) {
+            return false;
+        }
+        Obstacle obstacle = chooser.obstacle(row.replicas());
+        if (obstacle == Obstacle.NO_MAJORITY) {
+            needs = "a node with another replica of " + row.id() + " has to come back";
+        } else if (obstacle == Obstacle.NO_TARGET && urgency < MoveChooser.RACK) {
+            needs = "one more storage node with free space is needed";
+        }
+        return obstacle == Obstacle.NONE;
     }
 
     /** The most urgent wish that is left, or null. */
@@ -91,11 +135,6 @@ final class HealingRound {
         return unfinished;
     }
 
-    /** Some chunk cannot move before an administrator helps. */
-    void miss(String what) {
-        needs = what;
-    }
-
     /** The help that healing needs from an administrator, or an empty text. */
     String needs() {
         return needs;
@@ -103,6 +142,9 @@ final class HealingRound {
 
     /** Until the next round. */
     long pauseNs() {
+        if (cutAt != null) {
+            return 0;
+        }
         if (unfinished) {
             return PAUSE_NS;
         }

@@ -51,6 +51,9 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
      */
     private static final int STRIPES = 64;
 
+    /** 2^64 divided by the golden ratio, for multiplicative hashing (Knuth, TAOCP 3, 6.4). */
+    private static final long GOLDEN_RATIO = 0x9E3779B97F4A7C15L;
+
     /** Chunks of one step of a walk through all of them. */
     private static final int PAGE = 4_096;
 
@@ -488,8 +491,9 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     // ---- memory ----
 
     private ChunkStripe stripe(long chunk) {
-        // Chunk numbers ascend, so neighbours belong to different stripes.
-        return stripes[(int) Long.remainderUnsigned(chunk, STRIPES)];
+        // The low bits of the number choose the bucket in the stripe's hash map. If they chose the
+        // stripe too, its chunks would share a few buckets.
+        return stripes[(int) Math.unsignedMultiplyHigh(chunk * GOLDEN_RATIO, STRIPES)];
     }
 
     private ChunkEntry entry(ChunkId chunk) {

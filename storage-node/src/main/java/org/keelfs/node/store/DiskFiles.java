@@ -4,17 +4,20 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A directory of the local file system. */
 public final class DiskFiles implements StoreFiles {
     private final Path directory;
     private final HolePuncher puncher;
     private final DiskErrors errors = new DiskErrors();
+    private volatile @Nullable FileStore fileSystem;
 
     public DiskFiles(Path directory, HolePuncher puncher) {
         this.directory = directory;
@@ -76,12 +79,22 @@ public final class DiskFiles implements StoreFiles {
 
     @Override
     public long usableBytes() throws IOException {
-        return Files.getFileStore(directory).getUsableSpace();
+        return fileSystem().getUsableSpace();
     }
 
     @Override
     public long totalBytes() throws IOException {
-        return Files.getFileStore(directory).getTotalSpace();
+        return fileSystem().getTotalSpace();
+    }
+
+    /** Looked up once: the JDK reads the table of all mounts for it, and event loops ask too. */
+    private FileStore fileSystem() throws IOException {
+        FileStore known = fileSystem;
+        if (known == null) {
+            known = Files.getFileStore(directory);
+            fileSystem = known;
+        }
+        return known;
     }
 
     @Override
