@@ -55,6 +55,9 @@ public final class MessageLimits {
     /** Orders to drop a chunk in one answer to a HEARTBEAT; 25 bytes each. */
     public static final int DROPS_MAX = 4_096;
 
+    /** Deleted chunks that a status counts. Other calls wait for ten milliseconds of reading. */
+    public static final int GARBAGE_COUNTED_MAX = 10_000;
+
     /** Operations of one SECTORS, each with up to 250 bytes of capability. */
     public static final int OPERATIONS_MAX = 1_024;
 

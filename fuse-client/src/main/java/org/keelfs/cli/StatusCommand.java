@@ -4,6 +4,7 @@ import java.util.concurrent.Callable;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import picocli.CommandLine.Command;
@@ -87,11 +88,12 @@ final class StatusCommand implements Callable<Integer> {
         printNodes(status);
         health.attention().forEach(System.out::println);
         System.out.printf(
-                "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d, leases %d%n",
+                "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
                 status.getSessions(),
                 status.getInodes(),
                 status.getChunks(),
                 status.getGarbageChunks(),
+                status.getGarbageChunks() < MessageLimits.GARBAGE_COUNTED_MAX ? "" : " or more",
                 status.getLeases());
     }
 

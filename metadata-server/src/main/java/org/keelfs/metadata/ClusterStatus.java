@@ -29,8 +29,6 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * Confined to the service's executor.
  */
 final class ClusterStatus {
-    /** Garbage that is counted at most. Other calls wait for ten milliseconds of reading. */
-    private static final int GARBAGE_COUNTED_MAX = 10_000;
 
     private final MetadataLog log;
     private final Clock clock;
@@ -85,7 +83,8 @@ final class ClusterStatus {
                                 .setChunks(
                                         Math.max(tables.counter(Counter.LIVE_CHUNKS), shortCount))
                                 .setGarbageChunks(
-                                        tables.garbageAfter(0, GARBAGE_COUNTED_MAX).size()));
+                                        tables.garbageAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
+                                                .size()));
         long now = clock.nanoTime();
         shortOfReplicas.forEach(
                 (how, chunks) ->

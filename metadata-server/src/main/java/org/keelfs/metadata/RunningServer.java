@@ -201,7 +201,8 @@ public final class RunningServer implements AutoCloseable {
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
-        var garbage = new Garbage(log, executor, nodes, epochs, fencer, healer::needs);
+        var garbage =
+                new Garbage(log, executor, nodes, epochs, fencer, healer::needs, healer::lost);
         var submits = new SubmitService(log, executor, leases, epochs, fencer, ends, incarnation);
         recoverSessions(log, sessions, leases);
         startTicks(base, timer, leases::tick, locks::tick);

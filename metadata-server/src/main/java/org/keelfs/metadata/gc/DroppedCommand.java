@@ -10,8 +10,8 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
 
 /**
- * A node has deleted these chunks durably, or was removed. The last node's report deletes a chunk's
- * garbage row.
+ * A node has deleted these chunks durably, or is removed or lost. The last node's report deletes a
+ * chunk's garbage row.
  */
 public record DroppedCommand(NodeId node, List<ChunkId> chunks)
         implements MetadataCommand<Integer> {

@@ -6,9 +6,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
@@ -41,12 +43,14 @@ public final class Garbage {
     private final Epochs epochs;
     private final Fencer fencer;
     private final BiPredicate<ChunkRow, NodeId> needed;
+    private final Supplier<Set<NodeId>> lost;
     private final Map<NodeId, Long> cursors = new HashMap<>();
     private final Fences fences;
     private long orphans;
 
     /**
      * @param needed whether a replica that is not in the chunk's set must stay at its node
+     * @param lost nodes that are removed, or silent for so long that their chunks move away
      */
     public Garbage(
             MetadataLog log,
@@ -54,7 +58,9 @@ public final class Garbage {
             NodeTable nodes,
             Epochs epochs,
             Fencer fencer,
-            BiPredicate<ChunkRow, NodeId> needed) {
+            BiPredicate<ChunkRow, NodeId> needed,
+            Supplier<Set<NodeId>> lost) {
+        this.lost = lost;
         this.log = log;
         this.executor = executor;
         this.nodes = nodes;
@@ -80,8 +86,8 @@ public final class Garbage {
         boolean end = rows.size() < MessageLimits.DROPS_MAX;
         cursors.put(node, end ? 0L : rows.getLast().chunk().value());
         List<DropChunk> drops = new ArrayList<>();
+        leaveOutLost(rows);
         for (GarbageRow row : rows) {
-            dropRemoved(row);
             if (fences.mayDrop(row) && row.replicas().contains(node)) {
                 drops.add(drop(row));
             }
@@ -106,13 +112,25 @@ public final class Garbage {
                 .build();
     }
 
-    private void dropRemoved(GarbageRow row) {
-        for (NodeId id : row.replicas().nodes()) {
-            NodeTable.Node node = nodes.node(id);
-            if (node == null || node.row().gone()) {
-                submit(new DroppedCommand(id, List.of(row.chunk())));
+    /**
+     * Rows do not wait for lost nodes. They would pile up, and delay the orders to all other nodes.
+     * A lost node that comes back gets its orders for its report. Until then it may be needed for a
+     * fence.
+     */
+    private void leaveOutLost(List<GarbageRow> rows) {
+        Set<NodeId> away = lost.get();
+        Map<NodeId, List<ChunkId>> chunks = new HashMap<>();
+        for (GarbageRow row : rows) {
+            for (NodeId id : row.replicas().nodes()) {
+                NodeTable.Node node = nodes.node(id);
+                if (node == null
+                        || node.row().gone()
+                        || (away.contains(id) && fences.mayDrop(row))) {
+                    chunks.computeIfAbsent(id, _ -> new ArrayList<>()).add(row.chunk());
+                }
             }
         }
+        chunks.forEach(this::onDropped);
     }
 
     private void fence(ChunkRow chunk) {

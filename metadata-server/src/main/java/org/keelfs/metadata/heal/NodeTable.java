@@ -245,13 +245,24 @@ public final class NodeTable {
 
     /**
      * Living nodes that may have missed writes, so that their replicas have to be compared with the
-     * others: those that were away, and each one once a day.
+     * others: those that were away, and each one once a day. A comparison walks over all chunks, so
+     * it waits a moment for other nodes that have just come back.
      */
     public Set<NodeId> toCompare(long nowNs) {
-        return nodes.values().stream()
-                .filter(node -> isAlive(node.row.id(), nowNs) && nowNs - node.next.atNs >= 0)
-                .map(node -> node.row.id())
-                .collect(Collectors.toUnmodifiableSet());
+        Set<NodeId> due = new LinkedHashSet<>();
+        boolean moreSoon = false;
+        boolean overdue = false;
+        for (Node node : nodes.values()) {
+            long lateNs = nowNs - node.next.atNs;
+            if (isAlive(node.row.id(), nowNs)) {
+                moreSoon |= lateNs < 0 && lateNs >= -SETTLE_NS;
+                overdue |= lateNs >= SETTLE_NS;
+                if (lateNs >= 0) {
+                    due.add(node.row.id());
+                }
+            }
+        }
+        return moreSoon && !overdue ? Set.of() : due;
     }
 
     /** The replicas of these nodes were compared from this time on. */
@@ -272,25 +283,30 @@ public final class NodeTable {
     }
 
     /**
-     * Nodes whose chunks must move: the removed ones, those that are silent for this long without
-     * announced maintenance, and behind them those that an administrator drains.
+     * Nodes whose chunks must move: the {@link #lost} ones, and behind them those that an
+     * administrator drains.
      */
     public Set<NodeId> leaving(long silentMs, Clock clock) {
+        Set<NodeId> leaving = lost(silentMs, clock);
+        nodes.values().stream()
+                .filter(node -> node.row.draining())
+                .forEach(node -> leaving.add(node.row.id()));
+        return leaving;
+    }
+
+    /** Removed nodes, and those that are silent for this long without announced maintenance. */
+    public Set<NodeId> lost(long silentMs, Clock clock) {
         long nowNs = clock.nanoTime();
         long nowMs = clock.wallNs() / 1_000_000;
         Set<NodeId> lost = new LinkedHashSet<>();
-        Set<NodeId> draining = new LinkedHashSet<>();
         for (Node node : nodes.values()) {
             NodeId id = node.row.id();
             boolean silent = !isAlive(id, nowNs) && silentMs(id, nowNs) >= silentMs;
             boolean maintained = node.row.maintainedUntilMs() > nowMs;
             if (node.row.gone() || (silent && !maintained)) {
                 lost.add(id);
-            } else if (node.row.draining()) {
-                draining.add(id);
             }
         }
-        lost.addAll(draining);
         return lost;
     }
 

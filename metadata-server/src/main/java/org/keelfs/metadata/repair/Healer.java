@@ -157,6 +157,11 @@ public final class Healer {
         return nodes.leaving(afterMs, clock);
     }
 
+    /** The same without nodes that an administrator drains. */
+    public Set<NodeId> lost() {
+        return nodes.lost(afterMs, clock);
+    }
+
     /** The reason why healing cannot continue, or empty. */
     public String needs() {
         return round.needs().isEmpty() ? neededBefore : round.needs();

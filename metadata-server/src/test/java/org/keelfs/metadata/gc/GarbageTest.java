@@ -47,6 +47,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.capability.CapabilitySigner;
+import org.keelfs.wire.proto.MetadataProto.DropChunk;
 
 /** Orders to delete chunks. No node answers here. */
 class GarbageTest {
@@ -61,6 +62,9 @@ class GarbageTest {
 
     /** Nodes that were asked to promise an epoch. */
     private final Set<NodeId> asked = new HashSet<>();
+
+    /** Nodes that were silent for so long that their chunks move away. */
+    private final Set<NodeId> lost = new HashSet<>();
 
     private LocalLog log;
     private Epochs epochs;
@@ -110,7 +114,7 @@ class GarbageTest {
         var keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
         var issuer = new CapabilityIssuer(new CapabilitySigner(keys), clock, 60_000);
         var fencer = new Fencer(log, serial, links, issuer);
-        garbage = new Garbage(log, serial, nodes, epochs, fencer, (_, _) -> false);
+        garbage = new Garbage(log, serial, nodes, epochs, fencer, (_, _) -> false, () -> lost);
     }
 
     @AfterEach
@@ -140,6 +144,27 @@ class GarbageTest {
             serial.execute(() -> assertTrue(garbage.dropsFor(new NodeId(4)).join().isEmpty()));
         }
         assertTrue(asked.containsAll(OTHERS.nodes()), "asked were only " + asked);
+    }
+
+    /** Each heartbeat reads only some rows. Rows that stay for days would delay all deletions. */
+    @Test
+    void aLostNodeLearnsOfDeletionsByItsReport() {
+        var away = new NodeId(1);
+        var chunk = new ChunkId(7);
+        var unfenced = new GarbageRow(new ChunkId(8), true, 0, 1, LOST);
+        assertTrue(log.submit(new PutChunk(new ChunkId(9), epochs.draw())).join().result());
+        var rows = List.of(new GarbageRow(chunk, false, 0, 1, set(1)), unfenced);
+        assertTrue(log.submit(new Put(rows)).join().result());
+        Runnable heartbeat = () -> assertTrue(garbage.dropsFor(new NodeId(4)).join().isEmpty());
+
+        serial.execute(heartbeat);
+        assertEquals(rows, log.read(tables -> tables.garbageAfter(0, 9)), "it is only silent");
+
+        lost.add(away);
+        serial.execute(heartbeat);
+        assertEquals(List.of(unfenced), log.read(tables -> tables.garbageAfter(0, 9)));
+        var orders = garbage.onReport(away, List.of(chunk.value())).join();
+        assertEquals(List.of(chunk.value()), orders.stream().map(DropChunk::getChunk).toList());
     }
 
     private record PutChunk(ChunkId chunk, long epoch) implements MetadataCommand<Boolean> {

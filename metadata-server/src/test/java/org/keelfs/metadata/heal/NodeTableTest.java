@@ -68,6 +68,21 @@ class NodeTableTest {
         assertEquals(due, live(nodes, 86_400 + 30, 86_400 + 32));
     }
 
+    /** After a power cut the nodes come back one by one. Each comparison walks over all chunks. */
+    @Test
+    void nodesThatComeBackTogetherAreComparedTogether() {
+        var first = NodeRows.of(1, "a");
+        var second = NodeRows.of(2, "b");
+        var nodes = new NodeTable(List.of(first, second), 100 * SECOND_NS, 0);
+        nodes.onRegistered(first, 1, 1, 0);
+        nodes.onRegistered(second, 1, 1, 4 * SECOND_NS);
+        assertEquals(Set.of(), nodes.toCompare(11 * SECOND_NS));
+        assertEquals(Set.of(first.id(), second.id()), nodes.toCompare(15 * SECOND_NS));
+
+        nodes.onRegistered(second, 1, 1, 100 * SECOND_NS);
+        assertEquals(Set.of(first.id()), nodes.toCompare(101 * SECOND_NS), "it has waited enough");
+    }
+
     /** The first node sends its heartbeats. Returns what has to be compared at the end. */
     private static Set<NodeId> live(NodeTable nodes, int fromSecond, int toSecond) {
         var node = nodes.all().iterator().next();
