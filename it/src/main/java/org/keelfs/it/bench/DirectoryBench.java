@@ -14,6 +14,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
@@ -22,13 +23,15 @@ import org.keelfs.it.cluster.Shell;
 
 /**
  * Measures directories side by side: {@code DirectoryBench [--rounds=N] [--size-mib=N]
- * [--picture=FILE] [--pids=DIR] LABEL=DIR[,SAME]...}. Every workload runs on each directory in
- * turn, round after round, so that noise of the machine affects all of them. SAME is another mount
- * of the directory's file system: this mount reads bytes that no cache has, and both mounts share
- * files ({@link SharedFiles}). Prints medians and their ratio to the first directory. Higher is
- * better; "wrong" stands for old bytes, lost lines or an error. With {@code --pids}, a directory of
- * pid files, it also prints the CPU time that these processes need for work in the first directory.
- * Needs fio and sqlite3.
+ * [--picture=FILE] [--pids=DIR] [--warm=LABEL,...] LABEL=DIR[,SAME]...}. Every workload runs on
+ * each directory in turn, round after round, so that noise of the machine affects all of them. SAME
+ * is another mount of the directory's file system: this mount reads bytes that no cache has, and
+ * both mounts share files ({@link SharedFiles}). Prints medians and their ratio to the first
+ * directory. Higher is better; "wrong" stands for old bytes, lost lines or an error. With {@code
+ * --pids}, a directory of pid files, it also prints the CPU time that these processes need for work
+ * in the first directory. {@code --warm} names file systems in JVMs, which compile while they work.
+ * They first repeat each workload for some seconds, and the first of these rounds is printed as
+ * "cold". Needs fio and sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);
@@ -38,7 +41,9 @@ public final class DirectoryBench {
     private static final int TRANSACTIONS = 500;
     private static final int THREADS = 4;
     private static final int LIFE_ROUNDS = 20;
-    private static final int WARM_UP_MIB = 1024;
+
+    /** Enough for a GiB of large writes. */
+    private static final Duration WARM_UP = Duration.ofSeconds(8);
 
     /** Mounts have sent everything by then, and nodes have dropped removed chunks. */
     private static final Duration LATE_WORK = Duration.ofSeconds(6);
@@ -73,6 +78,7 @@ public final class DirectoryBench {
         int sizeMib = 512;
         String picture = "";
         String pids = "";
+        List<String> warmed = List.of();
         Map<String, Path> directories = new LinkedHashMap<>();
         Map<Path, Path> elsewhere = new HashMap<>();
         for (String arg : args) {
@@ -80,7 +86,7 @@ public final class DirectoryBench {
             if (halves.length != 2) {
                 System.err.println(
                         "usage: DirectoryBench [--rounds=N] [--size-mib=N] [--picture=FILE]"
-                                + " [--pids=DIR] LABEL=DIR[,SAME]...");
+                                + " [--pids=DIR] [--warm=LABEL,...] LABEL=DIR[,SAME]...");
                 System.exit(2);
             } else if (halves[0].equals("--rounds")) {
                 rounds = Integer.parseInt(halves[1]);
@@ -90,6 +96,8 @@ public final class DirectoryBench {
                 picture = halves[1];
             } else if (halves[0].equals("--pids")) {
                 pids = halves[1];
+            } else if (halves[0].equals("--warm")) {
+                warmed = List.of(halves[1].split(","));
             } else {
                 String[] mounts = halves[1].split(",", 2);
                 Path made = Files.createTempDirectory(Path.of(mounts[0]), "bench-");
@@ -108,8 +116,8 @@ public final class DirectoryBench {
                                                             directories.get(label)))
                                     .toList());
             var bench = new DirectoryBench(sizeMib, elsewhere);
-            directories.values().forEach(bench::warmUp);
-            bench.compare(directories, rounds, chart);
+
+            bench.compare(directories, warmed, rounds, chart);
             if (!pids.isEmpty()) {
                 bench.printCpuTimes(directories.values().iterator().next(), Path.of(pids));
             }
@@ -156,20 +164,29 @@ public final class DirectoryBench {
                 name, "1/s", d -> workload.run(new SharedFiles(d, elsewhere.getOrDefault(d, d))));
     }
 
-    /** New JVMs are still compiling. The table is about a cluster that has worked for a while. */
-    private void warmUp(Path directory) {
-        var warmUp = new Named("the warm-up", "MiB/s", this::readElsewhere);
-        for (int mib = 0; mib < WARM_UP_MIB; mib += sizeMib) {
-            double _ = run(warmUp, directory.toString(), directory);
+    /** Repeats a workload for a while. Returns the rate of its first round. */
+    private static double warmUp(Named named, String label, Path directory) {
+        long startNs = System.nanoTime();
+        double first = run(named, label, directory);
+        while (System.nanoTime() - startNs < WARM_UP.toNanos()) {
+            double _ = run(named, label, directory);
         }
+        return first;
     }
 
-    private void compare(Map<String, Path> directories, int rounds, BarChart chart) {
+    private void compare(
+            Map<String, Path> directories, List<String> warmed, int rounds, BarChart chart) {
         StringBuilder head = new StringBuilder(String.format("%-36s %-6s", "workload", "unit"));
         directories.keySet().forEach(label -> head.append(String.format(" %18s", label)));
+        warmed.forEach(label -> head.append(String.format(" %18s", label + ", cold")));
         System.out.println(head);
         for (Named named : workloads()) {
             Map<String, List<Double>> rates = new LinkedHashMap<>();
+            var cold = new StringBuilder();
+            for (String label : warmed) {
+                double first = warmUp(named, label, Objects.requireNonNull(directories.get(label)));
+                cold.append(String.format(Locale.ROOT, " %18.0f", first));
+            }
             var order = List.copyOf(directories.entrySet());
             for (int round = 0; round < rounds; round++) {
                 // The late work of one system slows down the next one. So the order changes.
@@ -180,7 +197,7 @@ public final class DirectoryBench {
             }
             Map<String, Double> medians = new LinkedHashMap<>();
             rates.forEach((label, values) -> medians.put(label, median(values)));
-            System.out.println(row(named, medians));
+            System.out.println(row(named, medians) + cold);
             chart.add(named.name + ", " + named.unit, medians);
         }
     }
