@@ -4,6 +4,7 @@ import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
@@ -66,6 +67,20 @@ public final class RpcTransport implements AutoCloseable {
     private static final long RECEIVE_POOL_BYTES = 24 << 20;
 
     private static final int PAGE_BYTES = 8 << 10;
+
+    /**
+     * Longest read from a socket. With Netty's 64 KiB, large writes cost a node a tenth more CPU
+     * time.
+     */
+    private static final int READ_BYTES_MAX = 256 << 10;
+
+    /**
+     * Reads from one socket in a row: 1 MiB, as by default. Then other connections have their turn.
+     */
+    private static final int READS_MAX = 4;
+
+    /** Bytes that are encrypted into one buffer: four TLS records. */
+    private static final int WRAP_BYTES = 64 << 10;
 
     private static final long CLOSE_TIMEOUT_MS = 5_000;
 
@@ -277,6 +292,13 @@ public final class RpcTransport implements AutoCloseable {
     private void prepare(Channel channel, SslHandler ssl, Greeting greeting) {
         ssl.setHandshakeTimeoutMillis(0); // The greeting has a deadline, which covers TLS too.
         ssl.setCloseNotifyFlushTimeoutMillis(config.connectTimeoutMs());
+        ssl.setWrapDataSize(WRAP_BYTES);
+        var reads =
+                new AdaptiveRecvByteBufAllocator(
+                        AdaptiveRecvByteBufAllocator.DEFAULT_MINIMUM,
+                        AdaptiveRecvByteBufAllocator.DEFAULT_INITIAL,
+                        READ_BYTES_MAX);
+        channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
         channel.pipeline().addLast(ssl, new FrameDecoder(receivePool, unfinishedFrames), greeting);
     }
 
