@@ -203,6 +203,7 @@ public final class Healer {
         Set<NodeId> nowLiving = nodes.living(nowNs);
         if (!nowLiving.equals(living)) {
             living = nowLiving;
+            round.onNodesChanged();
             dueNs = dueNs - nowNs > 0 ? nowNs : dueNs; // The pause is over.
         }
         Set<NodeId> nowLeaving = leaving();

@@ -44,6 +44,7 @@ final class HealingRound {
     private long last;
     private boolean walked;
     private boolean unfinished;
+    private boolean nodesChanged;
     private String needs = "";
 
     /**
@@ -68,7 +69,14 @@ final class HealingRound {
 
     /** The round after this one. */
     HealingRound next() {
-        return cutAt == null ? new HealingRound() : new HealingRound(cutAt, needs);
+        return cutAt == null || nodesChanged ? new HealingRound() : new HealingRound(cutAt, needs);
+    }
+
+    /**
+     * A node has come or gone. Chunks that were left out may move now, so the next round walks all.
+     */
+    void onNodesChanged() {
+        nodesChanged = true;
     }
 
     /** The last chunk that the walk has seen; 0 before the first one. */

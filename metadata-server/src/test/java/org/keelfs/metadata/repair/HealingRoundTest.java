@@ -133,6 +133,20 @@ class HealingRoundTest {
     }
 
     @Test
+    void theRoundAfterANodeHasComeBackLooksAtAllChunks() {
+        var rows = new ArrayList<>(List.of(chunk(1, 1, 2, 8)));
+        for (int i = 2; i <= 2 * HealingRound.WISHES_MAX; i++) {
+            rows.add(chunk(i, 1, 7, 8));
+        }
+        round.onRows(rows, true, chooser());
+        assertEquals(HealingRound.WISHES_MAX + 1, round.next().last());
+        assertFalse(round.next().needs().isEmpty(), "the first chunk still needs help");
+        round.onNodesChanged();
+        assertEquals(0, round.next().last());
+        assertEquals("", round.next().needs());
+    }
+
+    @Test
     void withoutAnythingToMoveTheNextRoundIsFarAway() {
         round.onRows(List.of(chunk(1, 6, 7, 8)), true, chooser());
         assertNull(round.first());
