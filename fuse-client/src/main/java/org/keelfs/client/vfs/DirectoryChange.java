@@ -89,8 +89,8 @@ final class DirectoryChange implements AutoCloseable {
         }
     }
 
-    /** The server gave the name to another inode, at an unknown position. */
-    void whiteOut(Name name) {
+    /** The server may have made a new entry for the name, at an unknown position. */
+    void forgetWithPosition(Name name) {
         directory.forget(name);
         directory.nextPosition(0);
     }

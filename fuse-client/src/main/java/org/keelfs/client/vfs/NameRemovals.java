@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -239,10 +240,8 @@ final class NameRemovals {
         boolean plain = (flags & ~RenameCommand.WHITEOUT) == 0;
         boolean overwrites = victim != null && plain && source.isRegular();
         boolean replaces = (flags & RenameCommand.EXCHANGE) == 0;
-        IssuedCommand rename =
-                writer.issue(
-                        call.caller(),
-                        new RenameCommand(oldParent, oldName, newParent, newName, flags));
+        var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
+        IssuedCommand rename = writer.issue(call.caller(), command);
         boolean same = victim != null && victim.inode().equals(source.inode());
         Ahead ahead = overwrites && !same ? queueSize(call, source.inode()) : Ahead.NOTHING;
         Attributes taken = replaces && !same ? victim : null;
@@ -266,20 +265,42 @@ final class NameRemovals {
                 DirectoryChange to = names.beginChange(newParent)) {
             CommandOutcome done = to.submit(commands);
             from.settled();
-            if (!replaces) {
-                from.forget(oldName);
-                to.forget(newName);
-            } else if (!same) {
-                if (whitesOut) {
-                    from.whiteOut(oldName);
-                } else {
-                    from.remove(oldName);
-                }
-                to.put(newName, new Child(source.inode(), source.type(), done.entryPosition()));
+            InodeId renamed = noteRenamed(command, done, from, to);
+            if (replaces && victim != null && !victim.inode().equals(renamed)) {
                 onVictim(victim, done.inode() != null, pinned);
             }
-            noteMoved(source, newParent, newName, victim, oldParent, replaces);
         }
+    }
+
+    /**
+     * Enters a rename that the server has decided into the caches. Only the outcome counts: another
+     * mount may have changed both names since they were looked up. Returns the inode that has
+     * moved.
+     */
+    private InodeId noteRenamed(
+            RenameCommand rename, CommandOutcome done, DirectoryChange from, DirectoryChange to) {
+        Attributes moved = Objects.requireNonNull(done.moved());
+        cache.sawAt(moved.inode(), rename.newParent(), rename.newName());
+        learnParent(moved, rename.newParent());
+        if (rename.flags() == RenameCommand.EXCHANGE) {
+            from.forget(rename.oldName());
+            to.forget(rename.newName());
+            if (done.inode() != null) {
+                learnParent(done.inode(), rename.oldParent());
+            }
+        } else if (!moved.isDirectory() && moved.linkCount() > 1) {
+            // Nothing has changed if both names are links of this file. The outcome does not tell.
+            from.forgetWithPosition(rename.oldName());
+            to.forgetWithPosition(rename.newName());
+        } else {
+            if ((rename.flags() & RenameCommand.WHITEOUT) != 0) {
+                from.forgetWithPosition(rename.oldName());
+            } else {
+                from.remove(rename.oldName());
+            }
+            to.put(rename.newName(), new Child(moved.inode(), moved.type(), done.entryPosition()));
+        }
+        return moved.inode();
     }
 
     /**
@@ -309,20 +330,6 @@ final class NameRemovals {
             InodeId dirty = data.isDirty(inode) ? inode : null;
             boolean unsent = state.ownedOrNull() != null && state.hasUnsent();
             return new Ahead(!unsent || writeBacks.tryQueue(state, dirty), dirty);
-        }
-    }
-
-    private void noteMoved(
-            Attributes source,
-            InodeId newParent,
-            Name newName,
-            @Nullable Attributes other,
-            InodeId oldParent,
-            boolean replaces) {
-        cache.sawAt(source.inode(), newParent, newName);
-        learnParent(source, newParent);
-        if (!replaces && other != null) {
-            learnParent(other, oldParent);
         }
     }
 

@@ -6,13 +6,16 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import org.keelfs.base.Errno;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Origin;
@@ -26,13 +29,17 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.tables.StoredTables;
+import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.ForceReply;
+import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
+import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
+import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
@@ -70,6 +77,22 @@ public final class OneMountServer implements RpcCaller {
         return tables.inode(inode) != null;
     }
 
+    /** The answer to LOOKUP, without leases. */
+    public synchronized LookupReply.Builder lookup(InodeId parent, Name name) {
+        EntryRow entry = tables.entry(parent, name);
+        return entry == null
+                ? LookupReply.newBuilder().setErrno(Errno.ENOENT.number())
+                : LookupReply.newBuilder()
+                        .setInode(AttributesCodec.encode(attributes(entry.inode())))
+                        .setPosition(entry.position());
+    }
+
+    private GetInodeReply getInode(GetInodeRequest request) {
+        return GetInodeReply.newBuilder()
+                .setInode(AttributesCodec.encode(attributes(new InodeId(request.getInode()))))
+                .build();
+    }
+
     /** From now on the session is unknown. */
     synchronized void evict() {
         session++;
@@ -83,6 +106,7 @@ public final class OneMountServer implements RpcCaller {
                     switch (method) {
                         case OPEN_SESSION -> open();
                         case SUBMIT -> submit((SubmitRequest) body);
+                        case GET_INODE -> getInode((GetInodeRequest) body);
                         case FORCE -> ForceReply.newBuilder().setForcedPosition(position).build();
                         default -> throw new RpcException(RpcStatus.REFUSED, method.name());
                     };
@@ -127,7 +151,8 @@ public final class OneMountServer implements RpcCaller {
         return reply.setPosition(++position).build();
     }
 
-    private CommandResult apply(IssuedCommand issued) {
+    /** Runs a command, also one that the mount has not sent. */
+    public synchronized CommandResult apply(IssuedCommand issued) {
         applied.add(issued);
         var origin = new Origin(new SessionId(session), VOLUME, issued.caller(), issued.timeNs());
         CommandOutcome outcome = issued.command().run(tables, origin);
