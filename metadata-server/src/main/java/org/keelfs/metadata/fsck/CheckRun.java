@@ -22,9 +22,6 @@ import org.slf4j.LoggerFactory;
 final class CheckRun implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(CheckRun.class);
 
-    /** Findings that are listed: some megabytes. The others are counted. */
-    private static final int LISTED_MAX = 10_000;
-
     /** A repair may uncover another mistake, and a program may change a name just before it. */
     private static final int TABLE_ROUNDS_MAX = 4;
 
@@ -57,33 +54,19 @@ final class CheckRun implements Runnable {
         report.end(failed);
     }
 
-    /** Findings that are listed, and the number of the others. */
-    private static final class Found<T> {
-        final List<T> listed = new ArrayList<>();
-        long others;
-
-        void add(T finding) {
-            if (listed.size() < LISTED_MAX) {
-                listed.add(finding);
-            } else {
-                others++;
-            }
-        }
-    }
-
     // ---- names and chunk rows ----
 
     private void checkTables() {
-        Found<Finding> found = findInTables();
-        for (int i = 0; repairs && i < TABLE_ROUNDS_MAX && repairRows(found.listed); i++) {
+        ListedFindings<Finding> found = findInTables();
+        for (int i = 0; repairs && i < TABLE_ROUNDS_MAX && repairRows(found.listed()); i++) {
             found = findInTables();
         }
-        tell(found.listed, false);
-        report.addLeft(found.others);
+        tell(found.listed(), false);
+        report.addLeft(found.others());
     }
 
-    private Found<Finding> findInTables() {
-        var found = new Found<Finding>();
+    private ListedFindings<Finding> findInTables() {
+        var found = new ListedFindings<Finding>(finding -> finding.repair() != null);
         return parts.log()
                 .read(
                         tables -> {
@@ -122,17 +105,17 @@ final class CheckRun implements Runnable {
                 "replicas", parts.log().<Long>read(tables -> tables.counter(Counter.LIVE_CHUNKS)));
         parts.log().read(Tables::nodes).forEach(node -> nodeNames.put(node.id(), node.name()));
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
-        var found = new Found<Verdict>();
+        var found = new ListedFindings<Verdict>(replicaRepair::isPossible);
         check.run(_ -> true, verdicts -> verdicts.forEach(found::add));
         var mender = new ReplicaMender(parts, check, replicaRepair, report);
-        List<Verdict> left = mender.mend(found.listed);
+        List<Verdict> left = mender.mend(found.listed());
         Set<ChunkId> bad =
                 left.stream().map(verdict -> verdict.row().id()).collect(Collectors.toSet());
-        List<Verdict> repaired = new ArrayList<>(found.listed);
+        List<Verdict> repaired = new ArrayList<>(found.listed());
         repaired.removeIf(verdict -> bad.contains(verdict.row().id()));
         tell(findings(repaired, mender), true);
         tell(findings(left, mender), false);
-        report.addLeft(found.others);
+        report.addLeft(found.others());
     }
 
     private List<Finding> findings(List<Verdict> verdicts, ReplicaMender mender) {
