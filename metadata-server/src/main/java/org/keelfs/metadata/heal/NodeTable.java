@@ -246,7 +246,7 @@ public final class NodeTable {
     /**
      * Living nodes that may have missed writes, so that their replicas have to be compared with the
      * others: those that were away, and each one once a day. A comparison walks over all chunks, so
-     * it waits a moment for other nodes that have just come back.
+     * the server waits a moment for other nodes that have just come back.
      */
     public Set<NodeId> toCompare(long nowNs) {
         Set<NodeId> due = new LinkedHashSet<>();
