@@ -29,7 +29,6 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * Confined to the service's executor.
  */
 final class ClusterStatus {
-
     private final MetadataLog log;
     private final Clock clock;
     private final NodeTable nodes;

@@ -116,7 +116,6 @@ public final class DirectoryBench {
                                                             directories.get(label)))
                                     .toList());
             var bench = new DirectoryBench(sizeMib, elsewhere);
-
             bench.compare(directories, warmed, rounds, chart);
             if (!pids.isEmpty()) {
                 bench.printCpuTimes(directories.values().iterator().next(), Path.of(pids));

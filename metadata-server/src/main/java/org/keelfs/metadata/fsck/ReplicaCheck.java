@@ -117,7 +117,6 @@ final class ReplicaCheck {
                 CompletableFuture.completedFuture(rows)
                         .thenComposeAsync(query::ask, executor)
                         .join();
-
         List<Verdict> bad = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
