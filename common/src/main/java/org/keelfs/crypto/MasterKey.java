@@ -1,6 +1,5 @@
 package org.keelfs.crypto;
 
-import java.nio.ByteBuffer;
 import java.security.SecureRandom;
 import java.util.Arrays;
 import javax.crypto.AEADBadTagException;
@@ -28,9 +27,6 @@ public final class MasterKey {
             1 + AesGcm.NONCE_BYTES + ChunkKey.BYTES + AesGcm.TAG_BYTES;
 
     private static final byte VERSION = 1;
-    private static final int SALT_BYTES = 16;
-    private static final byte[] FIXED_NONCE = new byte[AesGcm.NONCE_BYTES];
-    private static final byte[] APPEND = Labels.of("keelfs append");
     private static final SecureRandom RANDOM = new SecureRandom();
 
     private final byte[] bytes;
@@ -89,36 +85,5 @@ public final class MasterKey {
             throw new FsException(
                     Errno.EIO, "wrapped chunk key does not belong to this volume's key", e);
         }
-    }
-
-    /**
-     * Encrypts a few bytes of a file for the metadata server. The result is a random salt, the
-     * ciphertext and its tag. Each text has a key of its own, HKDF(salt, master key, inode). So the
-     * nonce can be fixed, and the number of texts has no limit.
-     */
-    public byte[] encrypt(long inode, byte[] plain) {
-        byte[] salt = new byte[SALT_BYTES];
-        RANDOM.nextBytes(salt);
-        byte[] text = AesGcm.encrypt(keyOf(salt, inode), FIXED_NONCE, new byte[] {VERSION}, plain);
-        return ByteBuffer.allocate(SALT_BYTES + text.length).put(salt).put(text).array();
-    }
-
-    /** The opposite of {@link #encrypt}. EIO when the bytes were changed or are of another file. */
-    public byte[] decrypt(long inode, byte[] encrypted) {
-        if (encrypted.length < SALT_BYTES + AesGcm.TAG_BYTES) {
-            throw new FsException(Errno.EIO, "an encrypted append is too short");
-        }
-        SecretKey key = keyOf(Arrays.copyOf(encrypted, SALT_BYTES), inode);
-        byte[] text = Arrays.copyOfRange(encrypted, SALT_BYTES, encrypted.length);
-        try {
-            return AesGcm.decrypt(key, FIXED_NONCE, new byte[] {VERSION}, text);
-        } catch (AEADBadTagException e) {
-            throw new FsException(Errno.EIO, "an encrypted append has a wrong tag", e);
-        }
-    }
-
-    private SecretKey keyOf(byte[] salt, long inode) {
-        var info = ByteBuffer.allocate(APPEND.length + Long.BYTES).put(APPEND).putLong(inode);
-        return AesGcm.key(Hkdf.derive(salt, bytes, info.array()));
     }
 }

@@ -29,9 +29,6 @@ final class HeldLease {
 
     /** Whether {@code other} must wait until this lease is returned. */
     boolean conflicts(LeaseSession other, LeaseNeed.Kind needed) {
-        if (needed == LeaseNeed.Kind.ALONE) {
-            return true;
-        }
         if (!session.id.equals(other.id)) {
             return needed == LeaseNeed.Kind.CLEAR || !mode.isCompatible(needed.mode());
         }

@@ -11,13 +11,11 @@ public record LeaseNeed(InodeId inode, Kind kind) {
         /** No other session has a lease while a command is applied. The session gets no lease. */
         CLEAR,
         /** The same, but other sessions may keep READ: they need not see the change. */
-        UNSEEN,
-        /** The same as CLEAR, but the session must return its own lease too. */
-        ALONE;
+        UNSEEN;
 
         /** Whether a command has this need. Other sessions get no lease until it is applied. */
         boolean isCommand() {
-            return this != READ && this != WRITE;
+            return this == CLEAR || this == UNSEEN;
         }
 
         /** The mode with whose holders this need conflicts as little or as much. */
@@ -36,10 +34,6 @@ public record LeaseNeed(InodeId inode, Kind kind) {
 
     public static LeaseNeed unseen(InodeId inode) {
         return new LeaseNeed(inode, Kind.UNSEEN);
-    }
-
-    public static LeaseNeed alone(InodeId inode) {
-        return new LeaseNeed(inode, Kind.ALONE);
     }
 
     public static LeaseNeed clear(InodeId inode) {

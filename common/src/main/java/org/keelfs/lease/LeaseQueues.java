@@ -388,8 +388,7 @@ final class LeaseQueues {
         }
         LeaseRequest head = inode.queue.firstEntry().getValue();
         var need = new LeaseNeed(inode.id.inode(), head.kindFor(inode.id.inode()));
-        boolean usesFile = !need.kind().isCommand() || need.kind() == LeaseNeed.Kind.ALONE;
-        if (recallFor(head.session, need, nowNs, out) && usesFile) {
+        if (recallFor(head.session, need, nowNs, out) && !need.kind().isCommand()) {
             contention.onHandOver(need.inode(), nowNs);
         }
     }

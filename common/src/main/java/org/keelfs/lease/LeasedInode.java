@@ -61,7 +61,6 @@ final class LeasedInode {
             case READ, UNSEEN -> true;
             case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
             case CLEAR -> own.mode == LeaseMode.WRITE;
-            case ALONE -> false;
         };
     }
 

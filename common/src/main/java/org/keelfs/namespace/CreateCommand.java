@@ -196,8 +196,7 @@ public record CreateCommand(
                 acls.xattrBits,
                 acls.xattrBytes,
                 type == FileType.SYMLINK ? target : InodeRow.NO_TARGET,
-                unnamed,
-                QueuedAppends.NONE);
+                unnamed);
     }
 
     /** vfs_prepare_mode of fs/namei.c, without the umask. */

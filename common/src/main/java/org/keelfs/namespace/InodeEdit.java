@@ -19,7 +19,6 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
-    QueuedAppends appends;
 
     private InodeEdit(InodeRow row) {
         before = row;
@@ -30,7 +29,6 @@ public final class InodeEdit {
         xattrBits = row.xattrBits();
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
-        appends = row.appends();
     }
 
     /** Starts from this row. */
@@ -112,7 +110,6 @@ public final class InodeEdit {
                 xattrBits,
                 xattrBytes,
                 before.target(),
-                linkable,
-                appends);
+                linkable);
     }
 }

@@ -18,7 +18,6 @@ import org.keelfs.model.InodeId;
  * @param target of a symlink; else empty. Not to be changed
  * @param linkable made by O_TMPFILE and never linked: link(2) may give it a name although its link
  *     count is 0
- * @param appends the last bytes of a file, if the storage nodes may not have them
  */
 public record InodeRow(
         Attributes attributes,
@@ -29,8 +28,7 @@ public record InodeRow(
         int xattrBits,
         int xattrBytes,
         byte[] target,
-        boolean linkable,
-        QueuedAppends appends) {
+        boolean linkable) {
     /** Bit for system.posix_acl_access. */
     public static final int ACCESS_ACL = 1;
 

@@ -21,8 +21,6 @@ public sealed interface NamespaceCommand<P>
                 SetXattrCommand,
                 RemoveXattrCommand,
                 WriteBackCommand,
-                AppendCommand,
-                AppendsStoredCommand,
                 PinCommand,
                 CloneCommand {
     P check(NamespaceTables tables, Origin origin);

@@ -40,8 +40,7 @@ public final class RootDirectory {
                         0,
                         0,
                         InodeRow.NO_TARGET,
-                        false,
-                        QueuedAppends.NONE);
+                        false);
         tables.putInode(row);
         tables.addTo(Counter.LIVE_INODES, 1);
         return row;

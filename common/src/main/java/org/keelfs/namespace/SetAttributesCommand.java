@@ -66,8 +66,6 @@ public record SetAttributesCommand(
         Caller caller = origin.caller();
         if (size != null) {
             requireMayResize(tables, row, size, caller);
-            // A holder of WRITE stores the queue first. So this mount has lost its lease.
-            require(size <= row.appends().start(), Errno.EIO, "the new size cuts queued appends");
         }
         requireNotProtected(row);
         requireTimes(tables, row, caller);
@@ -203,8 +201,6 @@ public record SetAttributesCommand(
     private void resize(
             NamespaceTables tables, InodeEdit edit, InodeRow row, long newSize, long nowNs) {
         edit.contentChanged(nowNs);
-
-        edit.appends = QueuedAppends.NONE;
         long sectors = row.attributes().allocatedSectors();
         if (newSize < row.attributes().size() || row.trimBound() > newSize) {
             int chunkBytes = Chunks.chunkBytes(tables, row);

@@ -18,7 +18,6 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
@@ -68,7 +67,6 @@ final class RowCodec {
                 .number(row.xattrBytes())
                 .bytes(row.target())
                 .flag(row.linkable())
-                .bytes(row.appends().encoded())
                 .done();
     }
 
@@ -101,8 +99,7 @@ final class RowCodec {
                 in.integer(),
                 in.integer(),
                 in.bytes(),
-                in.flag(),
-                in.hasMore() ? QueuedAppends.decode(in.bytes()) : QueuedAppends.NONE);
+                in.flag());
     }
 
     private static FileType type(int direntType) {

@@ -9,8 +9,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.AppendCommand;
-import org.keelfs.namespace.AppendsStoredCommand;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CreateCommand;
@@ -24,8 +22,6 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
-import org.keelfs.wire.proto.MetadataProto.AppendCommandValue;
-import org.keelfs.wire.proto.MetadataProto.AppendsStoredCommandValue;
 import org.keelfs.wire.proto.MetadataProto.CloneCommandValue;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
@@ -88,8 +84,6 @@ public final class CommandCodec {
                                     .setInode(c.inode().value())
                                     .setName(bytes(c.name())));
             case WriteBackCommand c -> out.setWriteBack(encode(c));
-            case AppendCommand c -> out.setAppend(encode(c));
-            case AppendsStoredCommand c -> out.setAppendsStored(encode(c));
             case PinCommand c ->
                     out.setPin(
                             PinCommandValue.newBuilder()
@@ -178,22 +172,6 @@ public final class CommandCodec {
                 .build();
     }
 
-    private static AppendCommandValue encode(AppendCommand c) {
-        return AppendCommandValue.newBuilder()
-                .setInode(c.inode().value())
-                .setLength(c.length())
-                .setEncrypted(UnsafeByteOperations.unsafeWrap(c.encrypted()))
-                .build();
-    }
-
-    private static AppendsStoredCommandValue encode(AppendsStoredCommand c) {
-        return AppendsStoredCommandValue.newBuilder()
-                .setInode(c.inode().value())
-                .setStart(c.start())
-                .setEnd(c.end())
-                .build();
-    }
-
     private static NamespaceCommand<?> command(Command in) {
         return switch (in.getCommandCase()) {
             case CREATE -> decode(in.getCreate());
@@ -223,15 +201,6 @@ public final class CommandCodec {
                             new InodeId(in.getRemoveXattr().getInode()),
                             name(in.getRemoveXattr().getName()));
             case WRITE_BACK -> decode(in.getWriteBack());
-            case APPEND -> {
-                AppendCommandValue v = in.getAppend();
-                yield new AppendCommand(
-                        new InodeId(v.getInode()), v.getLength(), v.getEncrypted().toByteArray());
-            }
-            case APPENDS_STORED -> {
-                AppendsStoredCommandValue v = in.getAppendsStored();
-                yield new AppendsStoredCommand(new InodeId(v.getInode()), v.getStart(), v.getEnd());
-            }
             case PIN ->
                     new PinCommand(new InodeId(in.getPin().getInode()), in.getPin().getPinned());
             case CLONE -> decode(in.getClone());

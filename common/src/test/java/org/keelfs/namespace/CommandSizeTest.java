@@ -126,8 +126,6 @@ class CommandSizeTest extends NamespaceFixture {
                         new SetXattrCommand(written, Name.of("user.a"), new byte[9], 0, false),
                         new RemoveXattrCommand(written, Name.of("user.a")),
                         new WriteBackCommand(written, 2 * SIZE, 7, 7, 9, true, 0),
-                        new AppendCommand(written, 1, new byte[1]),
-                        new AppendsStoredCommand(written, 2 * SIZE, 2 * SIZE + 1),
                         new CloneCommand(written, target, 0, 5, 1, 0, 0, true),
                         new PinCommand(written, true),
                         new PinCommand(open, false),

@@ -23,7 +23,6 @@ import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
@@ -94,12 +93,10 @@ class RowCodecTest {
                             anyInt(),
                             anyInt(),
                             target,
-                            random.nextBoolean(),
-                            QueuedAppends.decode(anyBytes()));
+                            random.nextBoolean());
             InodeRow back = RowCodec.inode(id, RowCodec.encode(row));
             assertEquals(a, back.attributes());
             assertArrayEquals(target, back.target());
-            assertArrayEquals(row.appends().encoded(), back.appends().encoded());
             assertArrayEquals(RowCodec.encode(row), RowCodec.encode(back));
             assertEquals(row.linkable(), back.linkable());
             assertEquals(row.nextPosition(), back.nextPosition());

@@ -24,7 +24,6 @@ import org.keelfs.lock.LockTableConfig;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandQueue;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.namespace.Xattrs;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.NodeProto;
@@ -162,8 +161,6 @@ class MessageLimitsTest {
         bytes(PATH_BYTES_MAX, "CreateCommandValue.target", "LookupReply.symlink_target");
         bytes(PATH_BYTES_MAX, "GetInodeReply.symlink_target", "AcquireLeaseReply.symlink_target");
         bytes(PATH_BYTES_MAX, "DirectoryEntry.symlink_target");
-        bytes(QueuedAppends.BYTES_MAX, "AppendCommandValue.encrypted", "LookupReply.appends");
-        bytes(QueuedAppends.BYTES_MAX, "GetInodeReply.appends", "AcquireLeaseReply.appends");
         bytes(XATTRS_BYTES_MAX, "LookupReply.xattrs", "GetInodeReply.xattrs");
         bytes(XATTRS_BYTES_MAX, "AcquireLeaseReply.xattrs", "DirectoryEntry.xattrs");
         bytes(WRAPPED_KEY_BYTES_MAX, "LayoutWant.wrapped_key", "Layout.wrapped_key");

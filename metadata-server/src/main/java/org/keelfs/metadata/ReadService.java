@@ -12,18 +12,15 @@ import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.AppendCommand;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.XattrRow;
-import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.AttributesCodec;
@@ -49,12 +46,10 @@ final class ReadService {
     private static final long LISTING_NS = 1_000_000_000L;
 
     private final MetadataLog log;
-    private final Sessions sessions;
     private final LeaseDriver leases;
     private final Neighbours neighbours;
 
-    ReadService(MetadataLog log, Sessions sessions, LeaseDriver leases, Neighbours neighbours) {
-        this.sessions = sessions;
+    ReadService(MetadataLog log, LeaseDriver leases, Neighbours neighbours) {
         this.neighbours = neighbours;
         this.log = log;
         this.leases = leases;
@@ -189,7 +184,6 @@ final class ReadService {
                 .addAllXattrs(Wire.encode(found.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(found.row().target()))
-                .setAppends(appends(session, found.row()))
                 .build();
     }
 
@@ -218,7 +212,6 @@ final class ReadService {
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
-                .setAppends(appends(session, shown.row()))
                 .build();
     }
 
@@ -274,29 +267,12 @@ final class ReadService {
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
-                .setAppends(appends(session, shown.row()))
                 .build();
     }
 
-    /** An older mount would show zeros for queued appends. It waits until they are stored. */
-    private static ByteString appends(Session session, InodeRow row) {
-        if (!row.appends().isEmpty() && !session.knowsAppends()) {
-            throw new RpcException(
-                    RpcStatus.BUSY, row.id() + " has appends that only a newer mount can read");
-        }
-        return ByteString.copyFrom(row.appends().encoded());
-    }
-
-    private boolean allKnowAppends(int volume) {
-        return sessions.all().stream().allMatch(s -> s.volume() != volume || s.knowsAppends());
-    }
-
     private LeaseGrant grant(LeaseState lease, InodeRow row) {
-        boolean contended = leases.isContended(lease.inode());
         return Wire.encode(lease, row.trimBound()).toBuilder()
-                .setContended(contended)
-                .setTakesAppends(
-                        contended && AppendCommand.isPlain(row) && allKnowAppends(row.volume()))
+                .setContended(leases.isContended(lease.inode()))
                 .setCertainSince(leases.certainSince())
                 .build();
     }
@@ -453,11 +429,8 @@ final class ReadService {
                         .setType(entry.type().modeBits())
                         .setPosition(entry.position());
         InodeRow row = withAttributes ? tables.inode(entry.inode()) : null;
-        // A lease must come with the queued appends, and a page has no room for those.
         LeaseState lease =
-                row == null || !row.appends().isEmpty()
-                        ? null
-                        : leases.tryGrant(session.id(), entry.inode(), LeaseMode.READ);
+                row == null ? null : leases.tryGrant(session.id(), entry.inode(), LeaseMode.READ);
         if (row != null && lease != null) {
             shown.setAttributes(AttributesCodec.encode(row.attributes()))
                     .setLease(grant(lease, row))

@@ -228,7 +228,7 @@ public final class RunningServer implements AutoCloseable {
                         layouts,
                         issuer,
                         incarnation),
-                new ReadService(log, sessions, leases, neighbours),
+                new ReadService(log, leases, neighbours),
                 submits,
                 new ClusterService(
                         log,

@@ -177,7 +177,7 @@ final class SessionService {
                         .whenCompleteAsync(
                                 (opened, failure) -> {
                                     if (failure == null) {
-                                        onOpened(rpc, request, opened);
+                                        onOpened(rpc, opened);
                                     } else if (Futures.cause(failure) instanceof FsException e) {
                                         rpc.reply(
                                                 OpenSessionReply.newBuilder()
@@ -201,12 +201,10 @@ final class SessionService {
         return log.submitForced(command);
     }
 
-    private void onOpened(
-            RpcRequest rpc, OpenSessionRequest request, OpenSessionCommand.NewSession opened) {
+    private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         Session session = sessions.add(opened.session());
-        session.knowsAppends(request.getKnowsAppends());
         attach(session, rpc.peer());
         String more = limited.admit(List.of("opened", rpc.peer().subject()));
         if (more != null) {
@@ -243,7 +241,6 @@ final class SessionService {
     }
 
     void renew(RpcRequest rpc, Session session, RenewRequest request) {
-        session.knowsAppends(request.getKnowsAppends());
         if (request.hasReport()) {
             session.activity()
                     .onReport(request.getReport(), System.nanoTime(), issuer.serverTimeMs());

@@ -28,7 +28,6 @@ import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.AppendCommand;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodePool;
@@ -180,28 +179,18 @@ final class SubmitService {
                 NamespaceCommand<?> command = issued.command();
                 command.forEachTouched(
                         tables,
-                        inode -> needs.merge(inode, need(command, inode), SubmitService::stricter));
+                        inode -> {
+                            if (command.isUnseen()) {
+                                needs.putIfAbsent(inode, LeaseNeed.unseen(inode));
+                            } else {
+                                needs.put(inode, LeaseNeed.clear(inode));
+                            }
+                        });
             }
             sequence++;
         }
         needs.keySet().removeIf(inode -> isOfOtherVolume(tables, batch, inode));
         return new LinkedHashSet<>(needs.values());
-    }
-
-    /**
-     * No mount may have a lease beside an append: the queue of a file comes with a new lease only.
-     */
-    private static LeaseNeed need(NamespaceCommand<?> command, InodeId inode) {
-        if (command instanceof AppendCommand) {
-            return LeaseNeed.alone(inode);
-        }
-        return command.isUnseen() ? LeaseNeed.unseen(inode) : LeaseNeed.clear(inode);
-    }
-
-    private static LeaseNeed stricter(LeaseNeed one, LeaseNeed other) {
-        return one.kind() == LeaseNeed.Kind.ALONE || other.kind() == LeaseNeed.Kind.UNSEEN
-                ? one
-                : other;
     }
 
     /** Inodes of other volumes are left out: the command refuses them, and changes nothing. */
@@ -323,7 +312,7 @@ final class SubmitService {
         }
         // Nothing depends on access times, so they keep no reader waiting.
         if (failure == null
-                && batch.needs.stream().anyMatch(need -> need.kind() != LeaseNeed.Kind.UNSEEN)) {
+                && batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR)) {
             leases.logged(token, done.position());
         } else {
             leases.applied(token);

@@ -10,7 +10,6 @@ import org.keelfs.base.RankedLock;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
@@ -64,12 +63,6 @@ final class LeaseEntry implements AutoCloseable {
      * set it without the lock.
      */
     volatile boolean kernelMayKeep;
-
-    /**
-     * The queue that came with the lease. The server adds no append while any mount has a lease. So
-     * only this mount changes the queue, and later grants of the same lease may show an old one.
-     */
-    volatile QueuedAppends appends = QueuedAppends.NONE;
 
     /** Mode for new calls, as of the last unlock. Read without the lock. */
     private volatile LeaseMode usable = LeaseMode.NONE;

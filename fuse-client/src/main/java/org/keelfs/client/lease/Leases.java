@@ -1,6 +1,5 @@
 package org.keelfs.client.lease;
 
-import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -10,7 +9,6 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
@@ -198,7 +196,6 @@ public final class Leases {
                             reply ->
                                     onGrant(
                                             reply.getLease(),
-                                            reply.getAppends(),
                                             () -> learn.accept(reply),
                                             needed,
                                             use));
@@ -221,16 +218,7 @@ public final class Leases {
      *     before any later recall. Must not wait.
      */
     public void onGrant(LeaseGrant grant, Runnable learn) {
-        onGrant(grant, ByteString.EMPTY, learn);
-    }
-
-    /**
-     * The same, for an answer that may be about an existing file.
-     *
-     * @param appends the encoded {@link QueuedAppends} of the answer
-     */
-    public void onGrant(LeaseGrant grant, ByteString appends, Runnable learn) {
-        onGrant(grant, appends, learn, LeaseMode.NONE, new AwaitedUse());
+        onGrant(grant, learn, LeaseMode.NONE, new AwaitedUse());
     }
 
     /**
@@ -238,44 +226,19 @@ public final class Leases {
      *
      * @param use begins with the grant, under {@code needed}
      */
-    public void onGrant(
-            LeaseGrant grant,
-            ByteString appends,
-            Runnable learn,
-            LeaseMode needed,
-            AwaitedUse use) {
+    public void onGrant(LeaseGrant grant, Runnable learn, LeaseMode needed, AwaitedUse use) {
         LeaseMode mode = WireModes.fromWire(grant.getMode());
         if (mode == LeaseMode.NONE) {
             return;
         }
         try (LeaseEntry entry = entries.locked(new InodeId(grant.getInode()))) {
-            boolean isNew = entry.holder.mode() == LeaseMode.NONE;
             if (entry.holder.onGrant(mode, grant.getGeneration())) {
-                if (isNew) {
-                    entry.appends = QueuedAppends.decode(appends.toByteArray());
-                }
                 entry.noteContended(grant);
                 learn.run();
                 if (needed != LeaseMode.NONE) {
                     use.begin(() -> entry.tryUse(needed, false));
                 }
                 entry.changed.signalAll();
-            }
-        }
-    }
-
-    /** The queued appends of a file, for a caller that uses its lease. Takes no lock. */
-    public QueuedAppends appends(InodeId inode) {
-        LeaseEntry entry = entries.get(inode);
-        return entry == null ? QueuedAppends.NONE : entry.appends;
-    }
-
-    /** This mount has stored these {@link #appends}, or has cut them off. */
-    public void onAppendsGone(InodeId inode, QueuedAppends gone) {
-        try (LeaseEntry entry = entries.locked(inode)) {
-            // After the loss of the lease, the next one may have come with another queue.
-            if (gone.equals(entry.appends)) {
-                entry.appends = QueuedAppends.NONE;
             }
         }
     }

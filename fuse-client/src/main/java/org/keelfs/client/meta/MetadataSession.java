@@ -487,7 +487,6 @@ public final class MetadataSession implements AutoCloseable {
                             .setSession(s.id)
                             .setProgress(listener.writeBackProgress())
                             .setReport(listener.report())
-                            .setKnowsAppends(true)
                             // The server waits until it reads its own number here.
                             .setReclaimedIncarnation(s.reclaimedIncarnation)
                             .build();

@@ -53,7 +53,6 @@ final class SessionOpener {
                         .setVolume(config.volume())
                         .setMountId(ByteString.copyFrom(mountId))
                         .setReplacesPredecessor(true)
-                        .setKnowsAppends(true)
                         .build();
         long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
         while (true) {

@@ -184,7 +184,6 @@ public final class ClientStack implements AutoCloseable {
                         names,
                         cache,
                         data,
-                        master,
                         Clock.SYSTEM,
                         config.accessRule(),
                         notifier,

@@ -25,7 +25,6 @@ import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceTables;
-import org.keelfs.namespace.QueuedAppends;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
@@ -121,8 +120,7 @@ final class NamespaceView implements NamespaceTables {
                 Xattrs.bitsOf(all.keySet()),
                 bytesOf(all),
                 target == null ? InodeRow.NO_TARGET : target,
-                false,
-                QueuedAppends.NONE);
+                false);
     }
 
     private static int bytesOf(Map<Name, byte[]> all) {

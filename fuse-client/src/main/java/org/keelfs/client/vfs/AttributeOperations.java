@@ -41,7 +41,6 @@ final class AttributeOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final int chunkBytes;
-    private final ServerAppends appends;
     final Truncations truncations;
 
     AttributeOperations(
@@ -53,8 +52,7 @@ final class AttributeOperations {
             Clock clock,
             InodeReader reader,
             WriteBacks writeBacks,
-            int chunkBytes,
-            ServerAppends appends) {
+            int chunkBytes) {
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
@@ -65,7 +63,6 @@ final class AttributeOperations {
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
         this.truncations = new Truncations(leases.operationTimeoutMs());
-        this.appends = appends;
     }
 
     /** Attributes for the answer to GETATTR. */
@@ -120,7 +117,7 @@ final class AttributeOperations {
                 resized = reader.overlay(known);
             } else {
                 call.beforeWait();
-                resize(call, state, size);
+                resize(state, size);
                 resized = apply(call, state, change);
             }
             file.wasTruncated = true;
@@ -172,11 +169,7 @@ final class AttributeOperations {
     }
 
     /** Prepares the nodes and the server for a new size. */
-    private void resize(Call call, FileState state, long size) {
-        // Appends behind the new end are not stored: the nodes may be full.
-        if (size > appends.queued(state.inode).start()) {
-            appends.store(call, state);
-        }
+    private void resize(FileState state, long size) {
         OwnedFile file = state.owned();
         if (size > file.size() && file.trimBound() > file.size()) {
             data.trim(state.inode, file.size(), file.trimBound());
@@ -191,7 +184,7 @@ final class AttributeOperations {
         var change =
                 new AttributeChange(
                         null, null, null, 0L, null, null, null, 1, call.mustKillSuidGid());
-        resize(call, state, 0);
+        resize(state, 0);
         var _ = apply(call, state, change);
     }
 
@@ -299,7 +292,6 @@ final class AttributeOperations {
             boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
             // Change the size first: readers check it again after they have read the bytes.
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
-            leases.onAppendsGone(state.inode, appends.queued(state.inode));
             if (size < old) {
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);

@@ -39,7 +39,6 @@ final class CopyOperations {
     private final FileOperations files;
     private final WriteBacks writeBacks;
     private final int chunkBytes;
-    private final ServerAppends appends;
 
     record Range(
             InodeId source, long from, InodeId target, long targetHandle, long to, long length) {
@@ -58,8 +57,7 @@ final class CopyOperations {
             InodeReader reader,
             FileOperations files,
             WriteBacks writeBacks,
-            int chunkBytes,
-            ServerAppends appends) {
+            int chunkBytes) {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
@@ -68,7 +66,6 @@ final class CopyOperations {
         this.files = files;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.appends = appends;
     }
 
     /** Returns the bytes copied: 0 at the end of the source. */
@@ -126,10 +123,6 @@ final class CopyOperations {
         try (LeaseUse _ = sourceFirst ? reading(call, range.source) : writing(call, range.target);
                 LeaseUse _ =
                         sourceFirst ? writing(call, range.target) : reading(call, range.source)) {
-            if (!appends.queued(range.source).isEmpty()
-                    || !appends.queued(range.target).isEmpty()) {
-                return 0; // The chunks lack these bytes.
-            }
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
                 data.flush(range.source);
                 data.flush(range.target);

@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import com.google.protobuf.ByteString;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -335,7 +334,6 @@ final class DirectoryOperations {
         if (e.hasAttributes() && e.hasLease()) {
             reader.learn(
                     e.getLease(),
-                    ByteString.EMPTY,
                     () ->
                             InodeReader.decode(
                                     e.getAttributes(),

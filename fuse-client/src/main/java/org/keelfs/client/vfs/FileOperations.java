@@ -15,11 +15,10 @@ import org.keelfs.client.vfs.Handles.FileHandle;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.QueuedAppends;
 
 /** Contents of open files: read, write and fsync. */
 final class FileOperations {
-    /** Returned instead of an offset: nothing is written yet, and the caller has to go on. */
+    /** Returned instead of an offset: the kernel must drop pages before the write. */
     private static final int AGAIN = -1;
 
     private final NamespaceWriter writer;
@@ -32,7 +31,6 @@ final class FileOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final LockOperations locks;
-    private final ServerAppends appends;
 
     FileOperations(
             NamespaceWriter writer,
@@ -44,8 +42,7 @@ final class FileOperations {
             KernelCache kernel,
             InodeReader reader,
             WriteBacks writeBacks,
-            LockOperations locks,
-            ServerAppends appends) {
+            LockOperations locks) {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
@@ -56,7 +53,6 @@ final class FileOperations {
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.locks = locks;
-        this.appends = appends;
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
@@ -114,11 +110,8 @@ final class FileOperations {
         OwnedFile file = state == null ? null : state.ownedOrNull();
         for (; ; target.position(start)) {
             int shrinks = file == null ? 0 : file.shrinks();
-            QueuedAppends queue = appends.queued(inode);
             int count = readUpToSize(call, inode, offset, target);
-            // A writer may have stored the queue meanwhile, and overwritten its bytes.
-            if ((file == null || file.shrinks() == shrinks)
-                    && queue.equals(appends.queued(inode))) {
+            if (file == null || file.shrinks() == shrinks) {
                 return count;
             }
         }
@@ -130,9 +123,6 @@ final class FileOperations {
             return 0;
         }
         int count = (int) Math.min(target.remaining(), size - offset);
-        // The size comes first: a truncation changes the size before it drops the queue.
-        QueuedAppends queue = appends.queued(inode);
-        int start = target.position();
         int limit = target.limit();
         target.limit(target.position() + count);
         try {
@@ -141,9 +131,6 @@ final class FileOperations {
             }
         } finally {
             target.limit(limit);
-        }
-        if (!queue.isEmpty()) {
-            appends.overlay(inode, queue, offset, target.slice(start, count));
         }
         return count;
     }
@@ -175,12 +162,9 @@ final class FileOperations {
         }
         var write = new Write(offset, append, source, killSuidGid, fromPageCache);
         FileState pastPages = fromPageCache ? null : stateOfDirect(handle);
-        // Only a lease shows that the locks of a handle are not lost.
-        boolean mayQueue = append && !sync && !handles.hasLocked(handle);
-        long at =
-                mayQueue && pastPages != null ? appends.tryAppend(call, pastPages, source) : AGAIN;
         long beganNs = System.nanoTime();
-        while (at < 0) {
+        long at;
+        do {
             // Not under the lease: a page that is being filled may wait for another lease.
             long fills = pastPages == null ? 0 : dropPages(call, pastPages, write);
             boolean anyway = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
@@ -193,7 +177,7 @@ final class FileOperations {
                                 : writePastPages(
                                         call, pastPages, handle, write, anyway ? -1 : fills);
             }
-        }
+        } while (at == AGAIN);
         if (sync) {
             fsync(call, inode, handle, (flags & OpenFlags.SYNC) != OpenFlags.SYNC);
         }
@@ -240,18 +224,23 @@ final class FileOperations {
         try (FileState state = states.locked(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
             locks.check(handle);
-            OwnedFile file = state.owned();
-            long at = write.append() ? file.size() : write.offset();
+            long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
                 // The answer must wait until the kernel has dropped its old size.
                 call.beforeWait();
             }
-            appends.store(call, state);
             writeLocked(call, state, at, write.source(), write.killSuidGid());
-            if (write.append()) {
-                state.turns.onAppend(file, System.nanoTime());
-            }
             return at;
+        }
+    }
+
+    /** Bytes that arrive after the loss of their lease must not be written under the next one. */
+    void checkStillOwned(FileState state, OwnedFile file) {
+        if (!file.equals(state.ownedOrNull())) {
+            // Some of the lost bytes may be from earlier writes.
+            state.errors.add(Errno.EIO);
+            boolean _ = data.abandon(state.inode);
+            throw new FsException(Errno.EIO, state.inode + ": the lease was lost");
         }
     }
 
@@ -277,7 +266,7 @@ final class FileOperations {
             }
             throw e;
         }
-        state.checkStillOwned(file, data);
+        checkStillOwned(state, file);
         file.onWrite(end, clock.wallNs(), killSuidGid);
     }
 
@@ -293,13 +282,11 @@ final class FileOperations {
         call.beforeWait();
         FsException failure = null;
         try {
-            appends.storeOwn(call, inode);
             data.flush(inode);
         } catch (FsException e) {
             failure = e;
         }
         try (FileState state = states.locked(call, inode)) {
-            state.turns.onSync();
             FileHandle open = handles.file(handle);
             if (failure != null) {
                 if (open != null) {

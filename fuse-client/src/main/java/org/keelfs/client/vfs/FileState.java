@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.RankedLock;
-import org.keelfs.client.data.FileData;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
@@ -22,7 +21,6 @@ final class FileState implements AutoCloseable {
     final OpenHandles handles = new OpenHandles();
     final KernelPages pages = new KernelPages();
     final WriteErrors errors = new WriteErrors();
-    final AppendTurns turns = new AppendTurns();
 
     private final FileStates states;
     private final Condition sent;
@@ -104,24 +102,14 @@ final class FileState implements AutoCloseable {
         return file != null && file.isMadeHere;
     }
 
-    /** Bytes that arrive after the loss of their lease must not be written under the next one. */
-    void checkStillOwned(OwnedFile file, FileData data) {
-        if (!file.equals(owned)) {
-            // Some of the lost bytes may be from earlier writes.
-            errors.add(Errno.EIO);
-            boolean _ = data.abandon(inode);
-            throw new FsException(Errno.EIO, inode + ": the lease was lost");
-        }
-    }
-
     /** This mount has just created the file, and no other mount knows it. */
     void ownMade(Attributes attributes) {
-        owned = new OwnedFile(attributes, 0, true, false);
+        owned = new OwnedFile(attributes, 0, true);
     }
 
-    /** The WRITE lease was granted. Any thread. */
-    void onWriteGranted(OwnedFile file) {
-        granted.set(file);
+    /** The WRITE lease was granted, with these attributes. Any thread. */
+    void onWriteGranted(Attributes attributes, long trimBound) {
+        granted.set(new OwnedFile(attributes, trimBound, false));
     }
 
     /** The WRITE lease is gone. Unsent changes are lost with it, and fsync(2) reports that. */

@@ -118,12 +118,12 @@ final class FileStates {
     }
 
     /** The WRITE lease was granted, with these attributes. Never waits. */
-    void onWriteGranted(Attributes attributes, long trimBound, boolean takesAppends) {
+    void onWriteGranted(Attributes attributes, long trimBound) {
         states.compute(
                 attributes.inode(),
                 (id, known) -> {
                     FileState state = known == null ? made(id) : known;
-                    state.onWriteGranted(new OwnedFile(attributes, trimBound, false, takesAppends));
+                    state.onWriteGranted(attributes, trimBound);
                     return state;
                 });
     }

@@ -22,7 +22,6 @@ public final class FinalFlush {
     private final FileData data;
     private final FileStates states;
     private final WriteBacks writeBacks;
-    private final ServerAppends appends;
     private final KernelCache kernel;
 
     FinalFlush(
@@ -31,14 +30,12 @@ public final class FinalFlush {
             FileData data,
             FileStates states,
             WriteBacks writeBacks,
-            ServerAppends appends,
             KernelCache kernel) {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
         this.states = states;
         this.writeBacks = writeBacks;
-        this.appends = appends;
         this.kernel = kernel;
     }
 
@@ -57,7 +54,6 @@ public final class FinalFlush {
         for (InodeId inode : data.dirtyInodes()) {
             flush(inode, () -> data.flush(inode), failures);
         }
-        appends.storeOlderThan(0);
         List<InodeId> owned = states.all().stream().map(state -> state.inode).toList();
         writeBacks.sendFlushed(owned);
         for (FileState left : states.all()) {

@@ -19,8 +19,6 @@ final class Handles {
         /** Guarded by the lock of the inode's FileState. */
         int errorsSeen;
 
-        private volatile boolean hasLocked;
-
         FileHandle(InodeId inode, int flags, boolean cached, int errorsSeen) {
             this.inode = inode;
             this.flags = flags;
@@ -55,20 +53,6 @@ final class Handles {
 
     @Nullable FileHandle file(long number) {
         return files.get(number);
-    }
-
-    /** A program asks for a file lock through this handle. */
-    void onLock(long number) {
-        FileHandle handle = files.get(number);
-        if (handle != null) {
-            handle.hasLocked = true;
-        }
-    }
-
-    /** Whether a program has ever asked for a file lock through this handle. */
-    boolean hasLocked(long number) {
-        FileHandle handle = files.get(number);
-        return handle != null && handle.hasLocked;
     }
 
     @Nullable FileHandle removeFile(long number) {

@@ -213,8 +213,7 @@ final class InodeReader {
 
     private CachedInode fetch(Call call, InodeId inode) {
         call.beforeWait();
-        GetInodeReply reply =
-                namespace.inode(inode, r -> learn(r.getLease(), r.getAppends(), () -> decode(r)));
+        GetInodeReply reply = namespace.inode(inode, r -> learn(r.getLease(), () -> decode(r)));
         if (reply.getErrno() != 0) {
             throw gone(inode, reply.getErrno());
         }
@@ -235,9 +234,9 @@ final class InodeReader {
     }
 
     /** Caches an inode if this mount takes its lease. On the event loop. */
-    void learn(LeaseGrant grant, ByteString appends, Supplier<CachedInode> answer) {
+    void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
         if (!isUnaskedBesideWriters(grant)) {
-            leases.onGrant(grant, appends, () -> keepSettled(grant, answer.get()));
+            leases.onGrant(grant, () -> keepSettled(grant, answer.get()));
         }
     }
 
@@ -290,7 +289,7 @@ final class InodeReader {
     private void own(LeaseGrant grant, Attributes attributes) {
         boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
         if (write && attributes.isRegular()) {
-            states.onWriteGranted(attributes, grant.getTrimBound(), grant.getTakesAppends());
+            states.onWriteGranted(attributes, grant.getTrimBound());
         }
     }
 

@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -157,7 +156,7 @@ final class NamespaceOperations {
                         fetched.attributes().type(),
                         reply.getPosition());
         leases.onGrant(reply.getParentLease(), () -> directory.learn(ticket, name, child));
-        reader.learn(reply.getLease(), reply.getAppends(), () -> fetched);
+        reader.learn(reply.getLease(), () -> fetched);
     }
 
     private InodeId parentOf(Call call, InodeId directory) {
@@ -260,7 +259,7 @@ final class NamespaceOperations {
                         cache.learnNewDirectory(attributes.inode(), parent);
                     }
                 };
-        leases.onGrant(result.getLease(), ByteString.EMPTY, learn, LeaseMode.READ, use);
+        leases.onGrant(result.getLease(), learn, LeaseMode.READ, use);
     }
 
     /** Empty when the parent has no default ACL to inherit; null when that is not known. */

@@ -18,9 +18,6 @@ final class OwnedFile {
     /** This mount has created the file and owned it since, so no other mount can have it open. */
     final boolean isMadeHere;
 
-    /** Other mounts use the file too, and the server takes appends to it ({@link AppendTurns}). */
-    final boolean takesAppends;
-
     /** A truncation under this lease has told the size to the kernel. */
     volatile boolean wasTruncated;
 
@@ -43,8 +40,7 @@ final class OwnedFile {
     /** Changes on their way to the server, and not yet in the server's attributes. */
     private volatile Unsent underWay = Unsent.NOTHING;
 
-    OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere, boolean takesAppends) {
-        this.takesAppends = takesAppends;
+    OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere) {
         this.size = attributes.size();
         this.sectors = attributes.allocatedSectors();
         this.mtimeNs = attributes.mtimeNs();

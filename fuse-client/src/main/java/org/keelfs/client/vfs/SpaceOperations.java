@@ -31,7 +31,6 @@ final class SpaceOperations {
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
-    private final ServerAppends appends;
     private volatile long statfsAtNs;
     private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
@@ -43,8 +42,7 @@ final class SpaceOperations {
             KernelCache kernel,
             InodeReader reader,
             FileOperations files,
-            WriteBacks writeBacks,
-            ServerAppends appends) {
+            WriteBacks writeBacks) {
         this.data = data;
         this.states = states;
         this.clock = clock;
@@ -53,7 +51,6 @@ final class SpaceOperations {
         this.reader = reader;
         this.files = files;
         this.writeBacks = writeBacks;
-        this.appends = appends;
     }
 
     FileSystemStatistics statfs(Call call) {
@@ -79,11 +76,10 @@ final class SpaceOperations {
         try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, false)) {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
             try (FileState state = states.locked(call, inode)) {
-                appends.store(call, state);
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 fallocateLocked(inode, file, zeroes, keepSize, offset, end);
-                state.checkStillOwned(file, data);
+                files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
             }
         }
@@ -154,10 +150,6 @@ final class SpaceOperations {
                 throw new FsException(Errno.ENXIO);
             }
             boolean wantsData = whence == OpenFlags.SEEK_DATA;
-            if (!appends.queued(inode).isEmpty()) {
-                // The nodes may have a hole below queued appends. lseek(2) need not report holes.
-                return wantsData ? offset : size;
-            }
             long found = data.seek(inode, offset, size, wantsData);
             if (found >= 0) {
                 return Math.min(found, size);

@@ -17,7 +17,6 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
-import org.keelfs.crypto.MasterKey;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -60,7 +59,6 @@ public final class Vfs implements FileSystem {
     private final XattrOperations xattrs;
     private final LockOperations locks;
     private final WriteBacks sizes;
-    private final ServerAppends appends;
     private final AccessTimes accessTimes;
     private final Recalls recalls;
     private final LeaseReturns leaseReturns;
@@ -79,7 +77,6 @@ public final class Vfs implements FileSystem {
             NamespaceWriter writer,
             MetadataCache cache,
             FileData data,
-            MasterKey master,
             Clock clock,
             AccessRule accessRule,
             Executor notifier,
@@ -99,20 +96,10 @@ public final class Vfs implements FileSystem {
         var pins = new Pins(leases, writer, cache, data, states);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
-        this.locks = new LockOperations(fileLocks, writer);
-        this.appends = new ServerAppends(leases, writer, data, states, reader, sizes, master);
         this.attributes =
                 new AttributeOperations(
-                        leases,
-                        writer,
-                        cache,
-                        data,
-                        states,
-                        clock,
-                        reader,
-                        sizes,
-                        chunkBytes,
-                        appends);
+                        leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
+        this.locks = new LockOperations(fileLocks, writer);
         this.directories =
                 new DirectoryOperations(leases, cache, states, meta, handles, kernelNames, reader);
         this.kept = new KeptFiles(states, pins);
@@ -121,14 +108,10 @@ public final class Vfs implements FileSystem {
         this.opens = newOpenOperations(pins);
         this.files =
                 new FileOperations(
-                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks,
-                        appends);
-        this.space =
-                new SpaceOperations(
-                        data, states, clock, meta, kernel, reader, files, sizes, appends);
+                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
+        this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
         this.copies =
-                new CopyOperations(
-                        writer, cache, data, states, reader, files, sizes, chunkBytes, appends);
+                new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
         this.adoption = new Adoption(leases, writer, directories);
         this.names = newNamespaceOperations(meta);
         this.removals =
@@ -186,8 +169,8 @@ public final class Vfs implements FileSystem {
     }
 
     /**
-     * Sends sizes and times that no write-back takes along, closes removed files, and stores queued
-     * appends. Called about every second.
+     * Sends sizes and times that no write-back takes along, and closes removed files. Called about
+     * every second.
      */
     public void sendSettled() {
         kernelNames.sweep();
@@ -197,12 +180,11 @@ public final class Vfs implements FileSystem {
         } catch (FsException e) {
             LOG.debug("Sizes wait for the metadata server: {}", e.getMessage());
         }
-        appends.storeIdle();
     }
 
     /** Saves all changes when the mount ends. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, cache, data, states, sizes, appends, kernel);
+        return new FinalFlush(writer, cache, data, states, sizes, kernel);
     }
 
     /**
@@ -212,7 +194,6 @@ public final class Vfs implements FileSystem {
     public void onSessionLost() {
         List<InodeId> held = leases.onSessionLost();
         writer.onSessionLost().forEach(states::onLost);
-        appends.onSessionLost();
         for (InodeId inode : held) {
             recalls.onLost(inode);
             notifier.execute(() -> kernel.invalidateData(inode, 0, 0));
@@ -514,7 +495,6 @@ public final class Vfs implements FileSystem {
     @Override
     public void setLock(
             Call call, InodeId inode, long handle, long lockOwner, FileLock lock, boolean waits) {
-        handles.onLock(handle);
         locks.set(call, in(inode), handle, lockOwner, lock, waits);
     }
 

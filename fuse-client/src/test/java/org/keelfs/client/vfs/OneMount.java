@@ -12,7 +12,6 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.QuietListener;
 import org.keelfs.client.meta.TestSession;
 import org.keelfs.client.namespace.NamespaceWriter;
-import org.keelfs.crypto.MasterKey;
 import org.keelfs.model.Caller;
 import org.keelfs.rpc.RpcCaller;
 
@@ -20,7 +19,6 @@ import org.keelfs.rpc.RpcCaller;
 final class OneMount implements AutoCloseable {
     static final Call CALL = new Call(Caller.ROOT, 1, 0, true);
     static final long TIMEOUT_MS = 10_000;
-    static final MasterKey MASTER = MasterKey.random();
 
     private final TestSession server;
     final MetadataSession session;
@@ -42,7 +40,6 @@ final class OneMount implements AutoCloseable {
                                 session, leases, cache, Clock.SYSTEM, false, TIMEOUT_MS),
                         cache,
                         data,
-                        MASTER,
                         Clock.SYSTEM,
                         AccessRule.ALL,
                         server.threads,

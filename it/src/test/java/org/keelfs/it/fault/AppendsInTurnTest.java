@@ -7,7 +7,6 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -20,7 +19,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -30,18 +28,15 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
-import org.keelfs.it.cluster.StoreDamage;
 
-/** Two mounts append to one log in turn, so the metadata server queues most of the lines. */
+/** Two mounts append to one log in turn, so its lease moves with each line. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class AppendsInTurnTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 
-    /** The first five or so move the lease. */
+    /** Enough moves of the lease to make the file contended. */
     private static final int LINES = 20;
-
-    private static final String SECRET = "a secret line";
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
@@ -74,7 +69,7 @@ final class AppendsInTurnTest {
 
         void append(int lines) throws IOException {
             for (int i = 0; i < lines; i++) {
-                String line = SECRET + " at " + text.length() + "\n";
+                String line = "a line at " + text.length() + "\n";
                 assertEquals(line.length(), handles.get(i % 2).write(US_ASCII.encode(line)));
                 text += line;
             }
@@ -94,29 +89,6 @@ final class AppendsInTurnTest {
         }
     }
 
-    private double forcedWrites() {
-        return Stream.of("node1", "node2", "node3")
-                .mapToDouble(n -> StoreDamage.metric(cluster, n, "keelfs_store_sync_seconds_count"))
-                .sum();
-    }
-
-    /** With a move of the lease, each line takes four calls and three forced writes. */
-    @Test
-    void aLineTakesOneCallAndNoNode() throws IOException {
-        try (var log = new Log("counted")) {
-            String calls = "keelfs_rpc_calls_total";
-            double callsBefore = StoreDamage.metric(cluster, "mount2", calls);
-            double forcedBefore = forcedWrites();
-            int lines = 2_000;
-            log.append(lines);
-            double each = (StoreDamage.metric(cluster, "mount2", calls) - callsBefore) * 2 / lines;
-            double forced = (forcedWrites() - forcedBefore) / lines;
-            assertTrue(each < 1.5, each + " calls for each line");
-            assertTrue(forced < 0.3, forced + " forced writes for each line");
-            log.check("appends");
-        }
-    }
-
     /**
      * @param command changes the file $f
      * @param effect of the command on the text
@@ -133,7 +105,7 @@ final class AppendsInTurnTest {
     }
 
     @Test
-    void otherCallsSeeTheQueuedLines() throws IOException {
+    void otherCallsSeeTheLines() throws IOException {
         try (var log = new Log("changed")) {
             String end = "$(( $(stat -c %s $f) - 4 ))";
             change(log, "true", text -> text);
@@ -157,7 +129,7 @@ final class AppendsInTurnTest {
 
     /** tar -S takes a file with too few blocks for sparse. If it grows, the archive is invalid. */
     @Test
-    void queuedLinesCountAsBlocksOnce() throws IOException {
+    void linesCountAsBlocksOnce() throws IOException {
         try (var log = new Log("blocks")) {
             for (String before : List.of("true", "true", "sync $f", "sync $f")) {
                 log.append(10 * LINES);
@@ -169,30 +141,13 @@ final class AppendsInTurnTest {
     }
 
     @Test
-    void aMappingShowsTheQueuedLines() throws IOException {
+    void aMappingShowsTheLines() throws IOException {
         try (var log = new Log("mapped");
                 var reader = FileChannel.open(log.at(1), READ, WRITE);
                 var arena = Arena.ofConfined()) {
             log.append(LINES);
             var pages = reader.map(FileChannel.MapMode.READ_ONLY, 0, reader.size(), arena);
             assertEquals(log.text, new String(pages.toArray(ValueLayout.JAVA_BYTE), US_ASCII));
-        }
-    }
-
-    /** The nodes have no queued line before the fsync, so they must get a write. */
-    @Test
-    void fsyncAndTimeBringTheLinesToTheNodes() throws IOException {
-        try (var log = new Log("synced")) {
-            log.append(LINES);
-            double before = forcedWrites();
-            log.append(2);
-            log.handles.getLast().force(false);
-            assertTrue(forcedWrites() >= before + 2, "a majority has the last line");
-            log.append(LINES);
-            double unsynced = forcedWrites();
-            log.append(2);
-            Cluster.await(SHELL, "the last lines", () -> forcedWrites() >= unsynced + 2);
-            log.check("a pause");
         }
     }
 
@@ -213,13 +168,11 @@ final class AppendsInTurnTest {
             log.append(LINES);
             log.check("a restart");
         }
-        String search = "grep -r -l -F '%s' '%s'".formatted(SECRET, cluster.data("metadata1"));
-        assertEquals("", cluster.shell(search + " || true", SHELL).orThrow());
     }
 
     /** The other mount has seen all lines but the last one, so no crash may take them back. */
     @Test
-    void queuedLinesOutliveTheirMounts() throws IOException {
+    void linesOutliveTheirMounts() throws IOException {
         var log = new Log("left");
         log.append(LINES);
         String seen = log.text;

@@ -113,28 +113,6 @@ final class MountFaultTest {
         assertTrue(cluster.log("metadata1").contains("is evicted"), "an eviction in the log");
     }
 
-    /** The server may have lost the last appends, and the mount cannot send them again. */
-    @Test
-    void aLostSessionFailsTheFsyncOfAppendsAtTheServer() {
-        // The program stops the mount itself: a second later the appends would be at the nodes.
-        String script =
-                """
-                perl -MIO::Handle -e 'my ($first, $second, $mount) = @ARGV;
-                    open(A, ">>", "$first/log") and open(B, ">>", "$second/log") or die $!;
-                    open(H, ">", "$first/held") and syswrite(H, "held") or die $!;
-                    for (1..10) { syswrite(B, "b") and syswrite(A, "a") or die $! }
-                    kill "STOP", $mount;
-                    open(W, "<", "$second/held") or die $!; # Waits for the eviction.
-                    kill "CONT", $mount;
-                    for (1..2) { print A->sync ? "synced\\n" : "errno ".($!+0)."\\n" }' $A $B\s""";
-        try {
-            long mount = cluster.pid("mount2").orElseThrow();
-            assertEquals("errno 5\nsynced\n", shell(script + mount).orThrow());
-        } finally {
-            cluster.resume("mount2");
-        }
-    }
-
     /** Ctrl-C during {@code command > file}, while the metadata server does not answer. */
     @Test
     void aKilledTruncationLeavesOneContentForAllMounts() {

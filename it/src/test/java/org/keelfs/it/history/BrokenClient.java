@@ -27,7 +27,6 @@ record BrokenClient(String name, String source, String original, String broken, 
     private static final String MAPPED = "m";
 
     private static final String LOCKS_ALONE = "L";
-    private static final String APPENDS_ALONE = "a";
 
     private static final String KERNEL_INVALIDATION =
             "fuse-client/src/main/java/org/keelfs/client/lease/KernelInvalidation.java";
@@ -35,8 +34,6 @@ record BrokenClient(String name, String source, String original, String broken, 
             "fuse-client/src/main/java/org/keelfs/client/data/BufferedFileData.java";
     private static final String RECALLS =
             "fuse-client/src/main/java/org/keelfs/client/vfs/Recalls.java";
-    private static final String FILE_OPERATIONS =
-            "fuse-client/src/main/java/org/keelfs/client/vfs/FileOperations.java";
     private static final String LOCKED_INODES =
             "fuse-client/src/main/java/org/keelfs/client/lock/LockedInodes.java";
 
@@ -76,18 +73,8 @@ record BrokenClient(String name, String source, String original, String broken, 
                     "locks = List.of();",
                     LOCKS_ALONE);
 
-    /** Readers see only what the nodes have. */
-    static final BrokenClient NO_QUEUED_APPENDS =
-            new BrokenClient(
-                    "a read that leaves out queued appends",
-                    FILE_OPERATIONS,
-                    "if (!queue.isEmpty()) {",
-                    "if (false) {",
-                    APPENDS_ALONE);
-
     static List<BrokenClient> all() {
-        return List.of(
-                NO_INVALIDATION, KEEPS_SECTORS, NO_FLUSH, NO_LOCKS_HANDED_OVER, NO_QUEUED_APPENDS);
+        return List.of(NO_INVALIDATION, KEEPS_SECTORS, NO_FLUSH, NO_LOCKS_HANDED_OVER);
     }
 
     @Override

@@ -62,7 +62,6 @@ final class FaultyHistoryTest {
         assertTrue(locked > SECONDS, locked + " locks");
     }
 
-    /** The metadata server queues many of these appends. */
     @Test
     void noAppendIsLostOrRepeated() throws InterruptedException {
         var _ = history("appends", "a", SECONDS * 2 / 3);

@@ -74,7 +74,7 @@ public final class Neighbours {
     /** A mount waits for another mount's lease. Returns the leases that it will need next. */
     List<LeaseNeed> onWait(SessionId session, LeaseNeed need, long nowNs) {
         DirectoryPosition at = positions.get(need.inode());
-        if (at == null || need.kind() == LeaseNeed.Kind.ALONE) {
+        if (at == null) {
             return List.of();
         }
         long position = at.position();

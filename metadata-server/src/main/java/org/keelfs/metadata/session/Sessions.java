@@ -26,7 +26,6 @@ public final class Sessions {
         private final ByteString subject;
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity = new MountActivity();
-        private boolean knowsAppends;
 
         private Session(SessionRow row) {
             id = row.id();
@@ -47,16 +46,6 @@ public final class Sessions {
         /** {@link RpcPeer#subject} of the mount. */
         public ByteString subject() {
             return subject;
-        }
-
-        /** Whether the mount reads queued appends. False after a restart, until its renewal. */
-        public boolean knowsAppends() {
-            return knowsAppends;
-        }
-
-        /** Sets {@link #knowsAppends()}. */
-        public void knowsAppends(boolean knows) {
-            knowsAppends = knows;
         }
 
         /** The last report of the mount. */
