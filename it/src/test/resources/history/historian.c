@@ -6,7 +6,8 @@
 // The plan depends on SEED, WORKER and FLAGS alone, but for the files that are locked and those turns:
 // they go by the time.
 // Log: "C ns" when the directory was opened anew, "I call ns what object args" when a call begins
-// and "A call ns errno answer" when it is answered. Times are CLOCK_MONOTONIC.
+// and "A call ns errno answer" when it is answered. "F call ns errno" when close(2) failed after
+// a call that succeeded. Times are CLOCK_MONOTONIC.
 #define _GNU_SOURCE
 #include <dirent.h>
 #include <errno.h>
@@ -144,10 +145,14 @@ static void on_bus_error(int signal) {
     _exit(4);
 }
 
-// close(2) after a call; the first error stands.
+// close(2) after a call, which keeps its own outcome. close reports writes that the mount lost with
+// its session, also when this call has written successfully in the next session.
 static int closed(int fd, int ok) {
     int error = errno;
-    if (fd >= 0 && close(fd) != 0 && ok) return 0;
+    if (fd >= 0 && close(fd) != 0 && ok) {
+        say("F %ld %lld %d", current, now(), errno);
+        suspicious = 1;
+    }
     errno = error;
     return ok;
 }
@@ -281,7 +286,9 @@ static long read_list(int which, const char *object, const char *name) {
     for (ssize_t i = 0; ok && i < n; i += RECORD) {
         char record[RECORD + 1] = {0};
         memcpy(record, text + i, n - i < RECORD ? n - i : RECORD);
-        long id = n - i < RECORD || record[RECORD - 1] != '\n' ? -1 : atol(record);
+        // 0 for a record of zeros, -1 for other damage.
+        static const char zeros[RECORD];
+        long id = n - i < RECORD ? -1 : record[RECORD - 1] == '\n' ? atol(record) : memcmp(record, zeros, RECORD) ? -1 : 0;
         if (used < sizeof ids - 12) used += snprintf(ids + used, sizeof ids - used, "%s%ld", i ? "," : "", id);
     }
     answer(ok, "%s", ids);

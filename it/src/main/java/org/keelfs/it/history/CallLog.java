@@ -9,12 +9,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /** The log of one program of a history (format: historian.c). */
 public final class CallLog {
     private final int mount;
     private final int worker;
     private final Map<Long, RecordedCall> calls = new TreeMap<>();
+    private final List<RecordedCall> failedCloses = new ArrayList<>();
     private final TreeSet<Long> heldNs = new TreeSet<>();
 
     private CallLog(int mount, int worker) {
@@ -71,12 +73,35 @@ public final class CallLog {
                                         said,
                                         0));
             }
+            case "F" ->
+                    failedCloses.add(
+                            new RecordedCall(
+                                    mount,
+                                    worker,
+                                    RecordedCall.CLOSE,
+                                    "file",
+                                    List.of(),
+                                    ns,
+                                    ns,
+                                    Integer.parseInt(word[3]),
+                                    "",
+                                    0));
             default -> throw new IllegalArgumentException(line);
         }
     }
 
     int mount() {
         return mount;
+    }
+
+    /** Every call as it was logged, also those of a dead mount. */
+    public List<RecordedCall> whole() {
+        return Stream.concat(calls.values().stream(), failedCloses.stream()).toList();
+    }
+
+    /** close(2) reports lost writes of the file. That says nothing about the call before it. */
+    List<RecordedCall> failedCloses() {
+        return failedCloses;
     }
 
     /** Number of calls that were answered. */

@@ -4,16 +4,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import org.jspecify.annotations.Nullable;
+import java.util.stream.Stream;
 
 /** Checks the calls of several programs through several mounts, object by object. */
 public final class HistoryCheck {
-    /** Length of a record in a list (historian.c). */
-    private static final int RECORD_BYTES = 16;
-
-    /** The value of a record that contains only zeros. */
-    private static final String ZEROS = "-1";
-
     /** All registers of the file. A sync of the file concerns them all. */
     private static final String ALL_REGISTERS = "r*";
 
@@ -50,18 +44,26 @@ public final class HistoryCheck {
         return Loss.ofKill(loss.mount(), loss.begunNs(), Math.min(held, loss.endedNs()));
     }
 
-    /** One picture for each object with a problem. Empty when all is well. */
-    public List<String> problems() {
-        var problems = new ArrayList<String>();
+    /**
+     * What the check has found.
+     *
+     * @param problems one picture for each object with a problem; empty when all is well
+     * @param excused one line for each answer that only a documented limit of the kernel explains
+     */
+    public record Findings(List<String> problems, List<String> excused) {}
+
+    /** Checks all objects. */
+    public Findings findings() {
+        var found = new Findings(new ArrayList<>(), new ArrayList<>());
         var objects = new TreeMap<String, List<RecordedCall>>();
         var syncs = new ArrayList<RecordedCall>();
         var locks = new TreeMap<String, List<RecordedCall>>();
         var locksOf = new LockHistory(losses);
         for (CallLog log : logs) {
+            Stream.concat(log.calls(losses).stream(), log.failedCloses().stream())
+                    .filter(this::isUnexpected)
+                    .forEach(call -> found.problems.add("unexpected answer: " + call));
             for (RecordedCall call : log.calls(losses)) {
-                if (isUnexpected(call)) {
-                    problems.add("unexpected answer: " + call);
-                }
                 if (call.object().equals(ALL_REGISTERS)) {
                     syncs.add(call);
                 } else if (!LockHistory.isOfLocks(call.object())) {
@@ -75,7 +77,7 @@ public final class HistoryCheck {
                                     locks.computeIfAbsent(call.object(), _ -> new ArrayList<>())
                                             .add(call));
         }
-        locks.forEach((name, calls) -> addProblem(problems, name, locksOf.calls(name, calls)));
+        locks.forEach((name, calls) -> check(found, name, locksOf.calls(name, calls)));
         for (Map.Entry<String, List<RecordedCall>> object : objects.entrySet()) {
             String name = object.getKey();
             List<RecordedCall> calls = object.getValue();
@@ -83,15 +85,16 @@ public final class HistoryCheck {
                 syncs.forEach(sync -> calls.add(sync.about(name)));
             }
             losses.forEach(loss -> calls.add(lossOf(loss, name)));
-            addProblem(problems, name, calls);
+            check(found, name, calls);
         }
-        return problems;
+        return found;
     }
 
-    private void addProblem(List<String> problems, String object, List<RecordedCall> calls) {
-        String problem = check(object, calls);
-        if (problem != null) {
-            problems.add("object " + object + " is " + problem);
+    private void check(Findings found, String object, List<RecordedCall> calls) {
+        var verdict = verdict(object, calls, mounts);
+        found.excused.addAll(verdict.excused());
+        if (verdict.problem() != null) {
+            found.problems.add("object " + object + " is " + verdict.problem());
         }
     }
 
@@ -123,42 +126,16 @@ public final class HistoryCheck {
         return call.isOpen() ? !faulty : !mayFail;
     }
 
-    /**
-     * Leaves out reads that saw zeros during a truncation on the same mount. The kernel uses the
-     * old size until the truncation is answered, and fills a short READ with zeros (fs/fuse/file.c,
-     * fuse_short_read; docs/decisions/0024).
-     */
-    static List<RecordedCall> withoutTornReads(List<RecordedCall> calls) {
-        List<RecordedCall> cuts =
-                calls.stream().filter(call -> call.what().equals("empty")).toList();
-        return calls.stream()
-                .filter(
-                        call ->
-                                !sawZeros(call)
-                                        || cuts.stream().noneMatch(cut -> beside(call, cut)))
-                .toList();
-    }
-
-    private static boolean sawZeros(RecordedCall call) {
-        return call.what().equals("read") && List.of(call.answer().split(",")).contains(ZEROS);
-    }
-
-    private static boolean beside(RecordedCall call, RecordedCall other) {
-        return call.mount() == other.mount()
-                && call.begunNs() < other.endedNs()
-                && other.begunNs() < call.endedNs();
-    }
-
-    private @Nullable String check(String object, List<RecordedCall> calls) {
-        return switch (object.charAt(0)) {
-            case 'l' -> {
-                List<RecordedCall> whole = withoutTornReads(calls);
-                yield ObjectChecker.check(ListModel.of(RECORD_BYTES, whole), whole, mounts);
-            }
-            case 's' -> ObjectChecker.check(new SizeModel(), calls, mounts);
-            case 'k', 'f' -> ObjectChecker.check(new LockModel(mounts), calls, mounts);
-            case 'n' -> ObjectChecker.check(new NamesModel(), calls, mounts);
-            default -> ObjectChecker.check(new RegisterModel(0L), calls, mounts);
-        };
+    /** Checks the calls on one object. The first letter of its name says what it is. */
+    static ExcusingChecker.Verdict verdict(String object, List<RecordedCall> calls, int mounts) {
+        ObjectModel<?> model =
+                switch (object.charAt(0)) {
+                    case 'l' -> ListModel.of(calls);
+                    case 's' -> new SizeModel();
+                    case 'k', 'f' -> new LockModel(mounts);
+                    case 'n' -> new NamesModel();
+                    default -> new RegisterModel(0L);
+                };
+        return new ExcusingChecker(calls, some -> ObjectChecker.check(model, some, mounts)).check();
     }
 }

@@ -13,10 +13,12 @@ import org.jspecify.annotations.Nullable;
  *     another place is impossible. Without this rule, the search would try all orders of appends
  *     that ran at the same time.
  */
-public record ListModel(int recordBytes, Map<Long, Integer> places)
-        implements ObjectModel<List<Long>> {
+public record ListModel(Map<Long, Integer> places) implements ObjectModel<List<Long>> {
+    /** Length of a record (historian.c). */
+    static final int BYTES = 16;
+
     /** The model for these calls. */
-    static ListModel of(int recordBytes, List<RecordedCall> calls) {
+    static ListModel of(List<RecordedCall> calls) {
         var places = new HashMap<Long, Integer>();
         for (RecordedCall call : calls) {
             if (call.what().equals("read") && !call.answer().isEmpty()) {
@@ -26,7 +28,7 @@ public record ListModel(int recordBytes, Map<Long, Integer> places)
                 }
             }
         }
-        return new ListModel(recordBytes, places);
+        return new ListModel(places);
     }
 
     @Override
@@ -50,7 +52,11 @@ public record ListModel(int recordBytes, Map<Long, Integer> places)
             case "empty" -> List.of();
             case "read" -> call.answer().equals(text(state)) ? state : null;
             case "bytes" ->
-                    call.answer().equals(Long.toString((long) state.size() * recordBytes))
+                    call.answer().equals(Long.toString((long) state.size() * BYTES)) ? state : null;
+            case KernelLimit.OLD_SIZE ->
+                    KernelLimit.fitsOldSize(call, (long) state.size() * BYTES) ? state : null;
+            case KernelLimit.SHORT_READ ->
+                    call.answer().isEmpty() || (text(state) + ",").startsWith(call.answer() + ",")
                             ? state
                             : null;
             default -> throw new IllegalArgumentException(call.toString());

@@ -24,10 +24,7 @@ final class LossyModel<S> {
     }
 
     private static int lossesOf(int mount, List<RecordedCall> calls) {
-        return (int)
-                calls.stream()
-                        .filter(c -> c.mount() == mount && c.what().equals(RecordedCall.LOSS))
-                        .count();
+        return (int) calls.stream().filter(c -> c.mount() == mount && c.isLoss()).count();
     }
 
     /**

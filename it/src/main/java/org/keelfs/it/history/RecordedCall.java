@@ -37,8 +37,21 @@ public record RecordedCall(
     /** Kind: earlier changes of this mount are on stable storage. */
     public static final String SYNC = "sync";
 
+    /** Kind: close(2) has failed after a call that succeeded. */
+    static final String CLOSE = "close";
+
     private static final Set<String> OBSERVERS =
-            Set.of("read", "bytes", "size", "lookup", "list", "test", SYNC);
+            Set.of(
+                    "read",
+                    "bytes",
+                    "size",
+                    "lookup",
+                    "list",
+                    "test",
+                    SYNC,
+                    CLOSE,
+                    KernelLimit.OLD_SIZE,
+                    KernelLimit.SHORT_READ);
 
     /** EINTR, EIO, ECONNABORTED, ENOTCONN, ETIMEDOUT: the call may have happened. */
     private static final Set<Integer> OPEN_ERRORS = Set.of(4, 5, 103, 107, 110);
@@ -51,6 +64,25 @@ public record RecordedCall(
     /** Whether it is unknown if the call happened. */
     public boolean isOpen() {
         return endedNs == NEVER || OPEN_ERRORS.contains(errno);
+    }
+
+    boolean isLoss() {
+        return what.equals(LOSS);
+    }
+
+    /** Whether both calls ran at some time. */
+    boolean overlaps(RecordedCall other) {
+        return begunNs < other.endedNs && other.begunNs < endedNs;
+    }
+
+    RecordedCall begunAt(long ns) {
+        return new RecordedCall(
+                mount, worker, what, object, arguments, ns, endedNs, errno, answer, life);
+    }
+
+    RecordedCall seenAs(String kind, List<String> with, String said) {
+        return new RecordedCall(
+                mount, worker, kind, object, with, begunNs, endedNs, errno, said, life);
     }
 
     /** The same call without its answer. */

@@ -16,6 +16,7 @@ public final class SizeModel implements ObjectModel<Long> {
             case "extend" -> Math.max(state, call.number(0));
             case "grow" -> state + call.number(0);
             case "size" -> call.answer().equals(Long.toString(state)) ? state : null;
+            case KernelLimit.OLD_SIZE -> KernelLimit.fitsOldSize(call, state) ? state : null;
             default -> throw new IllegalArgumentException(call.toString());
         };
     }

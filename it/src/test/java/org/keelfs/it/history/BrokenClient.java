@@ -27,6 +27,7 @@ record BrokenClient(String name, String source, String original, String broken, 
     private static final String MAPPED = "m";
 
     private static final String LOCKS_ALONE = "L";
+    private static final String APPENDS_ALONE = "a";
 
     private static final String KERNEL_INVALIDATION =
             "fuse-client/src/main/java/org/keelfs/client/lease/KernelInvalidation.java";
@@ -34,6 +35,8 @@ record BrokenClient(String name, String source, String original, String broken, 
             "fuse-client/src/main/java/org/keelfs/client/data/BufferedFileData.java";
     private static final String RECALLS =
             "fuse-client/src/main/java/org/keelfs/client/vfs/Recalls.java";
+    private static final String FILE_OPERATIONS =
+            "fuse-client/src/main/java/org/keelfs/client/vfs/FileOperations.java";
     private static final String LOCKED_INODES =
             "fuse-client/src/main/java/org/keelfs/client/lock/LockedInodes.java";
 
@@ -73,8 +76,22 @@ record BrokenClient(String name, String source, String original, String broken, 
                     "locks = List.of();",
                     LOCKS_ALONE);
 
+    /** The kernel's size may be old. The checker excuses that for reads, and never for writes. */
+    static final BrokenClient APPENDS_AT_KERNEL_SIZE =
+            new BrokenClient(
+                    "an append that goes where the kernel says",
+                    FILE_OPERATIONS,
+                    "write.append() ? state.owned().size() : write.offset();",
+                    "write.offset();",
+                    APPENDS_ALONE);
+
     static List<BrokenClient> all() {
-        return List.of(NO_INVALIDATION, KEEPS_SECTORS, NO_FLUSH, NO_LOCKS_HANDED_OVER);
+        return List.of(
+                NO_INVALIDATION,
+                KEEPS_SECTORS,
+                NO_FLUSH,
+                NO_LOCKS_HANDED_OVER,
+                APPENDS_AT_KERNEL_SIZE);
     }
 
     @Override

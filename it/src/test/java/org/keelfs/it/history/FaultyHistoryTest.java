@@ -1,6 +1,5 @@
 package org.keelfs.it.history;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -8,6 +7,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -57,36 +58,41 @@ final class FaultyHistoryTest {
 
     @Test
     void onlyASuffixOfWhatAMountHadNotSyncedIsLost() throws InterruptedException {
-        List<CallLog> logs = history("faulty", "tl", SECONDS);
+        List<CallLog> logs = history("faulty", "tl", SEED, SECONDS);
         long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
         assertTrue(locked > SECONDS, locked + " locks");
     }
 
     @Test
     void noAppendIsLostOrRepeated() throws InterruptedException {
-        var _ = history("appends", "a", SECONDS * 2 / 3);
+        var _ = history("appends", "a", SEED, SECONDS * 2 / 3);
+    }
+
+    @Test
+    @Tag(Tags.HISTORIES)
+    void aLongHistoryLosesNoMore() throws InterruptedException {
+        var _ = history("long", "tl", SEED + 1, SeveralMountsTest.LONG_SECONDS);
     }
 
     /** Runs programs and faults, and checks the calls. */
-    private List<CallLog> history(String name, String flags, long seconds)
+    private List<CallLog> history(String name, String flags, long seed, long seconds)
             throws InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
             run.makeObjects(name);
-            run.start(name, PROGRAMS_PER_MOUNT, SEED, Long.MAX_VALUE, seconds, flags);
-            var faults = new Faults(cluster, MOUNTS, TERM_MS + MARGIN_MS, SEED, run);
+            run.start(name, PROGRAMS_PER_MOUNT, seed, Long.MAX_VALUE, seconds, flags);
+            var faults = new Faults(cluster, MOUNTS, TERM_MS + MARGIN_MS, seed, run);
             faults.untilTheEnd();
             run.join();
             List<CallLog> logs = run.logs();
             long answered = logs.stream().mapToLong(CallLog::answered).sum();
             LOG.info(
                     "History of seed {}: {} calls in {} s, losses {}",
-                    SEED,
+                    seed,
                     answered,
                     seconds,
                     faults.losses());
+            run.assertLinearizable(faults.losses(), true);
             assertTrue(answered > 5 * seconds, answered + " calls");
-            var problems = new HistoryCheck(logs, faults.losses(), MOUNTS, true).problems();
-            assertEquals("", String.join("\n", problems));
             return logs;
         }
     }

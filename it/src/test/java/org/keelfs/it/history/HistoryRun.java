@@ -2,20 +2,27 @@ package org.keelfs.it.history;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintWriter;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.OffsetDateTime;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Stacks;
+import org.keelfs.it.history.HistoryCheck.Findings;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Programs that use a few files from several mounts at once, and what they saw. */
 final class HistoryRun implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(HistoryRun.class);
     private static final Duration SHELL = Duration.ofSeconds(60);
 
     /** No call takes longer than its deadline in the mount, 60 s; then a program ends by itself. */
@@ -120,15 +127,62 @@ final class HistoryRun implements AutoCloseable {
                 if (grown == size) {
                     String where = Stacks.kernelStack(worker.pid());
                     throw new AssertionError(
-                            "worker %d stands still; stacks are in %s\n%s"
-                                    .formatted(i + 1, Stacks.dump(cluster), where));
+                            "worker %d stands still; stacks are in %s; %s\n%s"
+                                    .formatted(
+                                            i + 1,
+                                            Stacks.dump(cluster),
+                                            keep(where, List.of()),
+                                            where));
                 }
                 size = grown;
             }
             if (worker.exitValue() != 0) {
-                throw new AssertionError("worker " + (i + 1) + " ended with " + worker.exitValue());
+                String how = "worker " + (i + 1) + " ended with " + worker.exitValue();
+                throw new AssertionError(how + "; " + keep(how, List.of()));
             }
         }
+    }
+
+    /**
+     * Fails unless the calls are linearizable. The message names a file with the whole history.
+     *
+     * @param faulty whether processes were killed or paused
+     */
+    void assertLinearizable(List<Loss> losses, boolean faulty) {
+        Findings found;
+        try {
+            found = new HistoryCheck(logs(), losses, mounts, faulty).findings();
+        } catch (RuntimeException e) {
+            throw new AssertionError("the check has failed; " + keep(e.toString(), losses), e);
+        }
+        found.excused().forEach(call -> LOG.info("A limit of the kernel explains {}", call));
+        if (!found.problems().isEmpty()) {
+            String problems = String.join("\n", found.problems());
+            String excused = String.join("\n", found.excused());
+            throw new AssertionError(keep(problems + "\n" + excused, losses) + "\n" + problems);
+        }
+    }
+
+    /** Writes all calls and the logs of all processes to a file. Returns words that name it. */
+    private String keep(String problems, List<Loss> losses) {
+        Path file = local.resolve("history.txt");
+        try (var out = new PrintWriter(Files.newBufferedWriter(file))) {
+            out.printf(
+                    "%s%n%nThe calls' clock shows %.3f at %s.%n",
+                    problems, System.nanoTime() / 1e9, OffsetDateTime.now());
+            losses.forEach(out::println);
+            out.printf("%n==== calls ====%n");
+            logs().stream()
+                    .flatMap(log -> log.whole().stream())
+                    .sorted(Comparator.comparingLong(RecordedCall::begunNs))
+                    .forEach(out::println);
+            for (String part : cluster.parts()) {
+                out.printf("%n==== log of %s ====%n%s", part, cluster.log(part));
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return "the whole history is in " + file;
     }
 
     List<CallLog> logs() {

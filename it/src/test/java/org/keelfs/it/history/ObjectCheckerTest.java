@@ -149,17 +149,11 @@ class ObjectCheckerTest {
     @Nested
     class Lists {
         private void fits() {
-            ObjectCheckerTest.this.fits(ListModel.of(16, calls));
+            ObjectCheckerTest.this.fits(ListModel.of(calls));
         }
 
         private void fails() {
-            ObjectCheckerTest.this.fails(ListModel.of(16, calls));
-        }
-
-        private @Nullable String checkUntorn() {
-            List<RecordedCall> withoutTornReads = HistoryCheck.withoutTornReads(calls);
-            return ObjectChecker.check(
-                    ListModel.of(16, withoutTornReads), withoutTornReads, MOUNTS);
+            ObjectCheckerTest.this.fails(ListModel.of(calls));
         }
 
         @Test
@@ -200,16 +194,17 @@ class ObjectCheckerTest {
         }
 
         @Test
-        void zerosAreSeenBesideATruncationThroughTheSameKernelOnly() {
+        void anAppendThatWaitedThroughALossCountsIfItSucceeded() {
             call(1, 1, 2, "append 7", "");
-            call(1, 3, 6, "empty opened", "");
-            call(1, 4, 5, "read", "-1");
-            assertNull(checkUntorn());
-            call(2, 4, 5, "read", "-1");
-            assertNotNull(checkUntorn());
+            call(1, 4, 9, "loss", "");
+            call(2, 5, 6, "read", "");
+            call(2, 10, 11, "read", "8");
+            call(1, 3, 8, "append 8", "");
+            fits();
+            // A mount that has said EIO must not write the bytes in its next session.
             calls.removeLast();
-            call(1, 7, 8, "read", "-1");
-            assertNotNull(checkUntorn());
+            failed(1, 3, 8, "append 8", EIO);
+            fails();
         }
 
         @Test

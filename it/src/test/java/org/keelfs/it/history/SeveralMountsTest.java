@@ -1,6 +1,5 @@
 package org.keelfs.it.history;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -9,6 +8,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -16,6 +16,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +30,10 @@ import org.slf4j.LoggerFactory;
 final class SeveralMountsTest {
     private static final long SECONDS = Long.getLong("keelfs.history.seconds", 20);
     private static final long SEED = Long.getLong("keelfs.history.seed", 1);
+
+    /** Enough for each kind of fault to come several times, and for C2 to compile the mounts. */
+    static final long LONG_SECONDS = 120;
+
     static final String SYNC_NAMESPACE =
             System.getProperty("keelfs.history.sync-namespace", "false");
     private static final Logger LOG = LoggerFactory.getLogger(SeveralMountsTest.class);
@@ -51,14 +56,17 @@ final class SeveralMountsTest {
     }
 
     /** Runs programs on all mounts, and checks that their calls are linearizable. */
-    private List<CallLog> history(String name, String flags) throws InterruptedException {
+    private List<CallLog> history(String name, String flags, long seed, long seconds)
+            throws InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
             run.makeObjects(name);
-            run.start(name, PROGRAMS_PER_MOUNT, SEED, Long.MAX_VALUE, SECONDS, flags);
+            run.start(name, PROGRAMS_PER_MOUNT, seed, Long.MAX_VALUE, seconds, flags);
             run.join();
+            run.assertLinearizable(List.of(), false);
             List<CallLog> logs = run.logs();
-            var problems = new HistoryCheck(logs, List.of(), MOUNTS, false).problems();
-            assertEquals("", String.join("\n", problems));
+            long answered = logs.stream().mapToLong(CallLog::answered).sum();
+            LOG.info("History of seed {}: {} calls in {} s", seed, answered, seconds);
+            assertTrue(answered > 10 * seconds, answered + " calls");
             return logs;
         }
     }
@@ -66,13 +74,12 @@ final class SeveralMountsTest {
     /** Most appends here wait for a lease, while programs beside them read through old handles. */
     @Test
     void readersOfOpenLogsMissNoAppend() throws InterruptedException {
-        assertAnswered(history("logs", "a"));
+        var _ = history("logs", "a", SEED, SECONDS);
     }
 
     @Test
     void whatProgramsSeeIsLinearizable() throws InterruptedException {
-        List<CallLog> logs = history("calm", "mtl");
-        assertAnswered(logs);
+        List<CallLog> logs = history("calm", "mtl", SEED, SECONDS);
         long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
         assertTrue(locked > SECONDS, locked + " locks");
         assertFalse(
@@ -80,9 +87,9 @@ final class SeveralMountsTest {
                 "a mount that lives gave nothing back; see the log of metadata1");
     }
 
-    private static void assertAnswered(List<CallLog> logs) {
-        long answered = logs.stream().mapToLong(CallLog::answered).sum();
-        LOG.info("History of seed {}: {} calls in {} s", SEED, answered, SECONDS);
-        assertTrue(answered > 10 * SECONDS, answered + " calls");
+    @Test
+    @Tag(Tags.HISTORIES)
+    void aLongHistoryIsLinearizable() throws InterruptedException {
+        var _ = history("long", "mtl", SEED + 1, LONG_SECONDS);
     }
 }

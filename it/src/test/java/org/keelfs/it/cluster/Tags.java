@@ -1,0 +1,21 @@
+package org.keelfs.it.cluster;
+
+/** The JUnit tags that {@code scripts/test} knows (docs/TESTING.md). */
+public final class Tags {
+    /** A test of the quick tier that measures time. No other test runs beside it. */
+    public static final String ALONE = "alone";
+
+    /** The part of {@code --all} for the Debian package and the training of the JVMs. */
+    public static final String PACKAGE = "package";
+
+    /** The part of {@code --all} for {@code scripts/chaos}. */
+    public static final String CHAOS = "chaos";
+
+    /** The part of {@code --all} for mounts that are broken on purpose. */
+    public static final String VARIANTS = "variants";
+
+    /** The part of {@code --all} for long histories. */
+    public static final String HISTORIES = "histories";
+
+    private Tags() {}
+}
