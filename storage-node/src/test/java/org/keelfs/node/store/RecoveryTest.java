@@ -29,13 +29,18 @@ class RecoveryTest {
     private static final String FIRST_SEGMENT = Segment.name(1);
 
     /**
-     * A log of so many records, each durable before the next, closed in order: it ends with a mark.
+     * A log of so many records, each durable before the next, closed in order. It has a mark behind
+     * the first record and at its end. A slow thread may add more marks.
      */
     private static MemoryFiles closedLog(int records) throws Exception {
         var files = new MemoryFiles();
         try (var log = new TestLog(files)) {
             for (int i = 0; i < records; i++) {
-                log.commit.awaitDurable(log.append(i));
+                long position = log.append(i);
+                log.commit.awaitDurable(position);
+                while (i == 0 && log.commit.appendedPosition() == position) {
+                    Thread.yield();
+                }
             }
         }
         return files;
@@ -83,7 +88,11 @@ class RecoveryTest {
     void aFlippedByteOfADurableRecordIsDamageNotATornTail() throws Exception {
         byte[] bytes = closedLog(3).bytes(FIRST_SEGMENT);
         var all = new ArrayList<LogRecord>();
-        var _ = TestLog.recover(with(bytes), all);
+        var _ = new Recovery(with(bytes), TestLog.SEED, 0, 0).run(all::add);
+        // No later record proves that the marks at the end are durable.
+        while (isMark(all.getLast())) {
+            all.removeLast();
+        }
         int end = LogPosition.offset(all.getLast().position());
         for (int at = 0; at < end; at++) {
             byte[] flipped = bytes.clone();
@@ -92,6 +101,10 @@ class RecoveryTest {
             var outcome = TestLog.recover(with(flipped), replayed);
             checkFlip(at, all, outcome, replayed);
         }
+    }
+
+    private static boolean isMark(LogRecord record) {
+        return record.kind() == LogRecord.Kind.COMMIT_MARK;
     }
 
     private static void checkFlip(
@@ -109,7 +122,7 @@ class RecoveryTest {
             return;
         }
         assertFalse(outcome.damaged(), context);
-        assertEquals(all.size(), replayed.size(), context);
+        assertEquals(all.stream().filter(each -> !isMark(each)).count(), replayed.size(), context);
         if (at < data) {
             int place = LogPosition.offset(hit.start()) + RecordCodec.headerBytes(hit);
             int sector = (at - place) / Payload.STORED_SECTOR_BYTES;
