@@ -53,6 +53,7 @@ public final class Cluster implements AutoCloseable {
     private final int mounts;
     private final Thread atExit = new Thread(this::endEverything, "cluster-at-exit");
     private final List<Background> backgrounds = new ArrayList<>();
+    private final PortRange ports = PortRange.reserve();
     private boolean closed;
 
     private Cluster(Builder builder, Path directory) {
@@ -62,6 +63,7 @@ public final class Cluster implements AutoCloseable {
         this.upArguments =
                 List.of(
                         "--dir", this.directory.toString(),
+                        "--base-port", Integer.toString(ports.first()),
                         "--nodes", Integer.toString(builder.nodes),
                         "--replicas", Integer.toString(builder.replicas),
                         "--mounts", Integer.toString(builder.mounts));
@@ -443,6 +445,7 @@ public final class Cluster implements AutoCloseable {
             }
         } finally {
             endEverything();
+            ports.close();
             Runtime.getRuntime().removeShutdownHook(atExit);
             if (interrupted) {
                 Thread.currentThread().interrupt();
