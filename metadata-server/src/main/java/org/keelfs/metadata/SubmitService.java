@@ -118,7 +118,9 @@ final class SubmitService {
                     "the metadata server has restarted: first repeat the commands that it may have lost");
             return;
         }
-        if (request.getCommandsCount() > CommandQueue.BATCH_COMMANDS_MAX
+        // An empty batch would share its sequence number with the next batch.
+        if (request.getCommandsCount() == 0
+                || request.getCommandsCount() > CommandQueue.BATCH_COMMANDS_MAX
                 || request.getFirstSequence() < 1) {
             rpc.fail(RpcStatus.REFUSED, "bad batch");
             return;
@@ -126,6 +128,10 @@ final class SubmitService {
         Key key = new Key(session.id(), request.getFirstSequence());
         Batch earlier = running.get(key);
         if (earlier != null) {
+            if (!earlier.request.getCommandsList().equals(request.getCommandsList())) {
+                rpc.fail(RpcStatus.REFUSED, "another batch has this sequence number");
+                return;
+            }
             RpcRequest before = earlier.rpc;
             earlier.rpc = rpc;
             before.fail(RpcStatus.CANCELLED, "sent again");

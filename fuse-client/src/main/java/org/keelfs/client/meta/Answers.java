@@ -7,10 +7,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** Waits for answers on a virtual thread. Every wait has a deadline, and an interrupt ends it. */
 final class Answers {
@@ -54,6 +56,25 @@ final class Answers {
             return reply.decode(parser);
         } finally {
             reply.release();
+        }
+    }
+
+    /** Passes an answer on only if it has one result for each of {@code count} commands. */
+    static Consumer<SubmitReply> ifComplete(int count, Consumer<SubmitReply> onArrival) {
+        return reply -> {
+            if (reply.getResultsCount() == count) {
+                onArrival.accept(reply);
+            }
+        };
+    }
+
+    /** EIO unless the answer has one result for each of {@code count} commands. */
+    static void requireComplete(int count, SubmitReply reply) {
+        if (reply.getResultsCount() != count) {
+            throw new FsException(
+                    Errno.EIO,
+                    "the metadata server answered %d commands with %d results"
+                            .formatted(count, reply.getResultsCount()));
         }
     }
 

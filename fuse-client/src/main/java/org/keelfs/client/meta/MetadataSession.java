@@ -248,7 +248,8 @@ public final class MetadataSession implements AutoCloseable {
     }
 
     /**
-     * Sends commands, exactly once; their results stand in their order, each with its own errno.
+     * Sends one command or more, exactly once. Their results stand in their order, each with its
+     * own errno.
      *
      * @param onArrival as for {@link #call}
      */
@@ -267,8 +268,9 @@ public final class MetadataSession implements AutoCloseable {
                                     return sent.get();
                                 },
                                 SubmitReply.parser(),
-                                onArrival,
+                                Answers.ifComplete(commands.size(), onArrival),
                                 in.id);
+                Answers.requireComplete(commands.size(), reply);
             } while (!in.commands.onAnswered(sent.get(), reply.getPosition()));
             return reply.getResultsList();
         } catch (RuntimeException e) {

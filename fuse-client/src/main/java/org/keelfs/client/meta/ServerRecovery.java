@@ -82,11 +82,13 @@ final class ServerRecovery {
     /** Sends one request once, and waits for the answer. */
     static SubmitReply submit(
             RpcCaller rpc, SubmitRequest request, long timeoutMs, Consumer<SubmitReply> onArrival) {
-        var arrival = new Arrival<>(SubmitReply.parser(), onArrival);
+        int count = request.getCommandsCount();
+        var arrival = new Arrival<>(SubmitReply.parser(), Answers.ifComplete(count, onArrival));
         Answers.await(
                         rpc.call(RpcMethod.SUBMIT, request, timeoutMs, arrival),
                         "metadata server, SUBMIT")
                 .release();
+        Answers.requireComplete(count, arrival.message());
         return arrival.message();
     }
 

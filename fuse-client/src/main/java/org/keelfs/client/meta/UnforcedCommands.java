@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeMap;
+import org.keelfs.base.Invariant;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
@@ -40,6 +41,7 @@ final class UnforcedCommands {
 
     /** Numbers {@code count} commands and returns the first number. */
     synchronized long begin(int count) {
+        Invariant.check(count > 0, "an empty batch would share its number with the next one");
         long first = nextSequence;
         nextSequence += count;
         outstanding.put(first, first + count - 1);

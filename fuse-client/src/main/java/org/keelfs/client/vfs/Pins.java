@@ -23,6 +23,9 @@ record Pins(
 
     /** The last handles of these files are closed. A file without a name ends now. */
     void unpin(List<InodeId> inodes) {
+        if (inodes.isEmpty()) {
+            return;
+        }
         var commands = inodes.stream().map(inode -> writer.issuePin(inode, false)).toList();
         try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
             var outcomes = writer.submit(commands);

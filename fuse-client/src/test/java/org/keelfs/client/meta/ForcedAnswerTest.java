@@ -11,6 +11,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.ForceReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
@@ -21,7 +22,12 @@ class ForcedAnswerTest {
     @CsvSource({"0, 1", "6, 1", "7, 0"})
     void fsyncCallsAgainUnlessItsCommandsAreForced(long forced, int expectedCalls) {
         var calls = new AtomicInteger();
-        var answer = SubmitReply.newBuilder().setPosition(7).setForcedPosition(forced).build();
+        var answer =
+                SubmitReply.newBuilder()
+                        .addResults(CommandResult.getDefaultInstance())
+                        .setPosition(7)
+                        .setForcedPosition(forced)
+                        .build();
         RpcCaller server =
                 (method, _, _, _) ->
                         switch (method) {

@@ -44,6 +44,7 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 
 /** The writer with its threads, leases and a session, at a server of its own. */
@@ -206,7 +207,8 @@ class NamespaceWriterTest {
         long before = session.id();
         server.evict();
         // So it learns of the eviction.
-        assertThrows(FsException.class, () -> session.submit(List.of(), _ -> {}));
+        var batch = List.of(CommandCodec.encode(create("refused")));
+        assertThrows(FsException.class, () -> session.submit(batch, _ -> {}));
         assertEquals(before + 2, session.id());
         files.mayFlush.countDown();
         assertTrue(files.lost.contains(second), "fsync(2) reports it");

@@ -1,0 +1,43 @@
+package org.keelfs.client.vfs;
+
+import static org.junit.jupiter.api.Assertions.assertFalse;
+
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.keelfs.base.Clock;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcMethod;
+
+@Timeout(60)
+class PinsTest {
+    /** {@link KeptFiles} has no file to unpin when programs have opened all its files again. */
+    @Test
+    void noBatchIsSentWithoutAFileToUnpin() {
+        var server = new OneMountServer();
+        List<RpcMethod> calls = new CopyOnWriteArrayList<>();
+        RpcCaller recording =
+                (method, body, payload, timeoutMs) -> {
+                    calls.add(method);
+                    return server.call(method, body, payload, timeoutMs);
+                };
+        try (var mount = new OneMount(recording, OneMount.noBytes())) {
+            var cache = new MetadataCache(10, 10);
+            var writer =
+                    new NamespaceWriter(
+                            mount.session,
+                            mount.leases,
+                            cache,
+                            Clock.SYSTEM,
+                            false,
+                            OneMount.TIMEOUT_MS);
+            var states = new FileStates(OneMount.TIMEOUT_MS);
+            new Pins(mount.leases, writer, cache, OneMount.noBytes(), states).unpin(List.of());
+        }
+        assertFalse(calls.contains(RpcMethod.SUBMIT));
+    }
+}
