@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
 
 /**
  * Result of a command.
@@ -16,6 +17,7 @@ import org.keelfs.model.Attributes;
  * @param otherParent after rename the old parent, if it is another directory
  * @param moved after rename the inode that moved
  * @param entryPosition readdir cookie of the new entry, 0 without one
+ * @param unlinked after unlink and rename the inode that lost a name, also if it is gone now
  */
 public record CommandOutcome(
         @Nullable Errno errno,
@@ -23,12 +25,14 @@ public record CommandOutcome(
         @Nullable Attributes parent,
         @Nullable Attributes otherParent,
         @Nullable Attributes moved,
-        long entryPosition) {
+        long entryPosition,
+        @Nullable InodeId unlinked) {
     /** Success without anything to show. */
-    public static final CommandOutcome DONE = new CommandOutcome(null, null, null, null, null, 0);
+    public static final CommandOutcome DONE =
+            new CommandOutcome(null, null, null, null, null, 0, null);
 
     public static CommandOutcome failed(Errno errno) {
-        return new CommandOutcome(errno, null, null, null, null, 0);
+        return new CommandOutcome(errno, null, null, null, null, 0, null);
     }
 
     /** Returns this outcome of a success, or throws the errno of a refusal. */
@@ -44,7 +48,12 @@ public record CommandOutcome(
         return Objects.requireNonNull(inode);
     }
 
+    /** The inode that ended with the loss of its last name, or null. */
+    public @Nullable InodeId gone() {
+        return inode == null ? unlinked : null;
+    }
+
     static CommandOutcome ofInode(InodeRow row) {
-        return new CommandOutcome(null, row.attributes(), null, null, null, 0);
+        return new CommandOutcome(null, row.attributes(), null, null, null, 0, null);
     }
 }

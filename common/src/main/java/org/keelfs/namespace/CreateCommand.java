@@ -148,7 +148,7 @@ public record CreateCommand(
                 parent, new EntryRow(name, created.id(), created.attributes().type(), position));
         InodeRow changed = edit.put(tables);
         return new CommandOutcome(
-                null, created.attributes(), changed.attributes(), null, null, position);
+                null, created.attributes(), changed.attributes(), null, null, position, null);
     }
 
     private InodeRow newInode(InodeRow directory, NamespaceTables tables, Origin origin) {

@@ -54,7 +54,8 @@ public record LinkCommand(InodeId inode, InodeId parent, Name name)
                 directory.put(tables).attributes(),
                 null,
                 null,
-                position);
+                position,
+                null);
     }
 
     @Override

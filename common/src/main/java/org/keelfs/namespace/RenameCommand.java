@@ -190,7 +190,8 @@ public record RenameCommand(
                 oneParent ? changed : moved.parent(),
                 oneParent ? null : changed,
                 moved.moved(),
-                moved.entryPosition());
+                moved.entryPosition(),
+                moved.unlinked());
     }
 
     /** Both names are links of one inode: rename(2) then does nothing and succeeds. */
@@ -201,7 +202,8 @@ public record RenameCommand(
                 plan.newParent.attributes(),
                 oldParent.equals(newParent) ? null : plan.oldParent.attributes(),
                 plan.source.inode.attributes(),
-                plan.source.entry.position());
+                plan.source.entry.position(),
+                null);
     }
 
     private CommandOutcome move(
@@ -227,7 +229,8 @@ public record RenameCommand(
             from.addLinks(-1);
             to.addLinks(1);
         }
-        return outcome(victim, from, to, moved, position, tables);
+        InodeId unlinked = plan.target == null ? null : plan.target.inode.id();
+        return outcome(victim, unlinked, from, to, moved, position, tables);
     }
 
     private CommandOutcome exchange(
@@ -244,7 +247,7 @@ public record RenameCommand(
         int gained = (moved.isDirectory() ? 1 : 0) - (other.isDirectory() ? 1 : 0);
         from.addLinks(-gained);
         to.addLinks(gained);
-        return outcome(other, from, to, moved, newPosition, tables);
+        return outcome(other, null, from, to, moved, newPosition, tables);
     }
 
     private static InodeRow place(
@@ -265,6 +268,7 @@ public record RenameCommand(
 
     private CommandOutcome outcome(
             @Nullable InodeRow other,
+            @Nullable InodeId unlinked,
             InodeEdit from,
             InodeEdit to,
             InodeRow moved,
@@ -277,7 +281,8 @@ public record RenameCommand(
                 to.put(tables).attributes(),
                 oneParent ? null : from.put(tables).attributes(),
                 moved.attributes(),
-                position);
+                position,
+                unlinked);
     }
 
     @Override

@@ -58,7 +58,8 @@ public record UnlinkCommand(InodeId parent, Name name, boolean directory)
                 holder.put(tables).attributes(),
                 null,
                 null,
-                0);
+                0,
+                victim.id());
     }
 
     /** Removes one link of a file, or all links of an empty directory. */

@@ -289,6 +289,9 @@ public final class CommandCodec {
         if (outcome.moved() != null) {
             out.setMoved(AttributesCodec.encode(outcome.moved()));
         }
+        if (outcome.unlinked() != null) {
+            out.setUnlinked(outcome.unlinked().value());
+        }
         return out.build();
     }
 
@@ -300,7 +303,8 @@ public final class CommandCodec {
                 attributes(in.hasParent(), in.getParent()),
                 attributes(in.hasOtherParent(), in.getOtherParent()),
                 attributes(in.hasMoved(), in.getMoved()),
-                in.getEntryPosition());
+                in.getEntryPosition(),
+                in.getUnlinked() == 0 ? null : new InodeId(in.getUnlinked()));
     }
 
     /** Reads an answer that {@link #encode(CommandOutcome)} recorded. */

@@ -24,7 +24,7 @@ class CommandQueueTest {
                         ? null
                         : new Attributes(
                                 victim, FileType.REGULAR, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1);
-        var outcome = new CommandOutcome(null, left, null, null, null, 1);
+        var outcome = new CommandOutcome(null, left, null, null, null, 1, null);
         long _ = queue.add("rename", outcome, List.of(by), null, by, 100, 0);
     }
 
@@ -53,7 +53,7 @@ class CommandQueueTest {
     }
 
     private long truncate(InodeId file) {
-        var outcome = new CommandOutcome(null, null, null, null, null, 0);
+        var outcome = new CommandOutcome(null, null, null, null, null, 0, null);
         return queue.add("truncate", outcome, List.of(file), file, null, 100, 0);
     }
 

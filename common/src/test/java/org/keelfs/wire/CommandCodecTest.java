@@ -169,7 +169,8 @@ class CommandCodecTest {
                             attributes(),
                             attributes(),
                             attributes(),
-                            random.nextLong());
+                            random.nextLong(),
+                            flip() ? new InodeId(1 + random.nextInt(1_000)) : null);
             byte[] recorded = CommandCodec.encode(outcome).toByteArray();
             assertEquals(outcome, CommandCodec.decode(CommandCodec.parseResult(recorded)));
         }

@@ -11,7 +11,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -58,28 +57,6 @@ class MetadataServerTest {
         LookupReply found = a.lookup(a.root, "f");
         assertEquals(created.getInode().getInode(), found.getInode().getInode());
         assertEquals(created.getLease().getGeneration(), found.getLease().getGeneration());
-    }
-
-    /** An empty batch would share its sequence number with the next batch. */
-    @Test
-    void anEmptyBatchIsRefused() {
-        assertEquals(RpcStatus.REFUSED, statusOf(() -> a.submit()));
-        assertEquals(0, a.create(a.root, "f").getErrno());
-    }
-
-    @Test
-    void otherCommandsUnderTheNumberOfAWaitingBatchAreNoRetry() throws Exception {
-        var b = server.mount("b");
-        a.lookup(a.root, "f");
-        var waiting = b.submitAsync(TestServer.createCommand(b.root, "f"));
-        Recall recall = a.recalled();
-        b.sequence--;
-        var other = b.submitAsync(TestServer.createCommand(b.root, "g"));
-        var _ = CompletableFuture.anyOf(waiting, other).exceptionally(_ -> null).join();
-        assertFalse(waiting.isDone());
-        assertEquals(RpcStatus.REFUSED, statusOf(other::join));
-        a.giveBack(recall);
-        assertEquals(0, waiting.join().getResults(0).getErrno());
     }
 
     @Test

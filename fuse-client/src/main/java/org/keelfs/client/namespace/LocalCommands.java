@@ -170,7 +170,8 @@ final class LocalCommands {
                                 actual.parent(),
                                 actual.otherParent(),
                                 actual.moved(),
-                                actual.entryPosition())
+                                actual.entryPosition(),
+                                actual.unlinked())
                         .equals(expected);
     }
 }

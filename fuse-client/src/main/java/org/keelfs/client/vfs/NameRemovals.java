@@ -80,9 +80,9 @@ final class NameRemovals {
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
         try (DirectoryChange change = names.beginChange(parent, victim.inode())) {
-            boolean lives = change.submit(commands).inode() != null;
+            CommandOutcome done = change.submit(commands);
             change.remove(name);
-            onVictim(victim, lives, pinned);
+            onRemoved(done, victim, pinned);
         }
     }
 
@@ -105,7 +105,8 @@ final class NameRemovals {
         }
         adoption.beforeChange(call, one, other);
         if (victim == null) {
-            return writer.tryLocal(List.of(command), bytesFirst, new AwaitedUse());
+            return onRemovedLocally(
+                    writer.tryLocal(List.of(command), bytesFirst, new AwaitedUse()), null);
         }
         if (!victim.isDirectory() && leases.covers(other, LeaseMode.WRITE)) {
             filesAhead.beforeChange(call, victim.inode());
@@ -134,10 +135,7 @@ final class NameRemovals {
                 kept.keep(locked);
             }
         }
-        if (outcome != null) {
-            onRemovedLocally(victim, outcome);
-        }
-        return outcome;
+        return onRemovedLocally(outcome, victim);
     }
 
     /**
@@ -163,12 +161,20 @@ final class NameRemovals {
         return unsent && !state.isMadeHere();
     }
 
-    private void onRemovedLocally(Attributes victim, CommandOutcome outcome) {
-        if (outcome.inode() == null) {
-            writer.runWhenBytesUnneeded(victim.inode(), () -> pins.forgetGone(victim.inode()));
-            if (!victim.isRegular()) {
-                cache.sawRemoved(victim);
-            }
+    /** Forgets the inode that a command decided here has ended. Returns the outcome. */
+    private @Nullable CommandOutcome onRemovedLocally(
+            @Nullable CommandOutcome outcome, @Nullable Attributes lookedUp) {
+        InodeId gone = outcome == null ? null : outcome.gone();
+        if (gone != null) {
+            writer.runWhenBytesUnneeded(gone, () -> pins.forgetGone(gone));
+            noteLastAttributes(gone, lookedUp);
+        }
+        return outcome;
+    }
+
+    private void noteLastAttributes(InodeId gone, @Nullable Attributes lookedUp) {
+        if (lookedUp != null && lookedUp.inode().equals(gone) && !lookedUp.isRegular()) {
+            cache.sawRemoved(lookedUp);
         }
     }
 
@@ -202,17 +208,22 @@ final class NameRemovals {
         }
     }
 
-    private void onVictim(@Nullable Attributes victim, boolean lives, boolean pinned) {
-        if (victim == null || lives) {
+    /**
+     * Forgets the inode that the server has ended. Only the outcome names this inode: another mount
+     * may have changed the name since the lookup.
+     *
+     * @param pinned whether the batch had a pin of {@code lookedUp}
+     */
+    private void onRemoved(CommandOutcome done, @Nullable Attributes lookedUp, boolean pinned) {
+        InodeId gone = done.gone();
+        if (gone == null) {
             return;
         }
-        if (!pinned && !isPinned(victim.inode())) {
-            pins.forgetGone(victim.inode());
-            if (!victim.isRegular()) {
-                cache.sawRemoved(victim);
-            }
+        if ((pinned && lookedUp != null && lookedUp.inode().equals(gone)) || isPinned(gone)) {
+            cache.forgetInode(gone);
         } else {
-            cache.forgetInode(victim.inode());
+            pins.forgetGone(gone);
+            noteLastAttributes(gone, lookedUp);
         }
     }
 
@@ -265,19 +276,16 @@ final class NameRemovals {
                 DirectoryChange to = names.beginChange(newParent)) {
             CommandOutcome done = to.submit(commands);
             from.settled();
-            InodeId renamed = noteRenamed(command, done, from, to);
-            if (replaces && victim != null && !victim.inode().equals(renamed)) {
-                onVictim(victim, done.inode() != null, pinned);
-            }
+            noteRenamed(command, done, from, to);
+            onRemoved(done, victim, pinned);
         }
     }
 
     /**
      * Enters a rename that the server has decided into the caches. Only the outcome counts: another
-     * mount may have changed both names since they were looked up. Returns the inode that has
-     * moved.
+     * mount may have changed both names since they were looked up.
      */
-    private InodeId noteRenamed(
+    private void noteRenamed(
             RenameCommand rename, CommandOutcome done, DirectoryChange from, DirectoryChange to) {
         Attributes moved = Objects.requireNonNull(done.moved());
         cache.sawAt(moved.inode(), rename.newParent(), rename.newName());
@@ -300,7 +308,6 @@ final class NameRemovals {
             }
             to.put(rename.newName(), new Child(moved.inode(), moved.type(), done.entryPosition()));
         }
-        return moved.inode();
     }
 
     /**
