@@ -11,8 +11,6 @@ import org.keelfs.model.InodeId;
  * @param wrappedKey for a chunk that is made; not to be changed
  * @param knownEpoch epoch in which the session still has its state of the chunk, 0 for none
  * @param newEpoch whether the session lost that state or met a newer promise
- * @param takesOver whether the session can go on in the epoch of the last writer. Mounts of older
- *     versions cannot
  * @param use what the session is going to do with the chunk
  */
 public record ChunkWant(
@@ -22,7 +20,6 @@ public record ChunkWant(
         byte[] wrappedKey,
         long knownEpoch,
         boolean newEpoch,
-        boolean takesOver,
         Use use) {
     /** The purpose for which a chunk is wanted. */
     public enum Use {

@@ -18,8 +18,7 @@ public class LayoutRules {
      *
      * So a new writer draws a fresh epoch at its first layout request, unless the last writer left
      * all replicas whole. A reader draws a fresh epoch if the writer did not hand its epoch over.
-     * No session goes on in the epoch of an evicted writer, or in one that names {@link
-     * ChunkRow#SHARED}. */
+     * No session goes on in the epoch of an evicted writer. */
 
     /* A frozen chunk belongs to several files and is never written. Its epochs belong to the
      * readers, whatever lease a session holds. A writer gets a copy. A chunk that is about to be
@@ -97,7 +96,7 @@ public class LayoutRules {
         boolean readers = row.lastWriter() == 0;
         boolean fits = reads ? readers : own || (readers && !ask.isWriter());
         if (!fits) {
-            boolean goesOn = readers && !reads && ask.want().takesOver() && mayTakeOver(row, ask);
+            boolean goesOn = readers && !reads && mayTakeOver(row, ask);
             return goesOn ? LayoutDecision.TAKE_OVER : LayoutDecision.FRESH;
         }
         if (row.opened()) {

@@ -25,7 +25,7 @@ import org.keelfs.register.Hint;
  * @param membersSince epoch in which that set was committed
  * @param references places in chunk maps, and copies of this chunk that are not recorded OPEN
  * @param hint for the seal of the next epoch (R4), or null. Only an epoch without a writer has one
- * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
+ * @param lastWriter session that got the last layout for writing, 0 for none
  * @param exposed an evicted session could still reach the chunk: it is fenced before it is dropped
  *     (R11)
  * @param frozenEpoch epoch of the last freeze, in which the chunk was OPEN without a writer; 0 when
@@ -33,7 +33,7 @@ import org.keelfs.register.Hint;
  * @param origin the frozen chunk that this copy begins with, until the copy is recorded OPEN; the
  *     copy holds a reference of it
  * @param copies copies of this chunk that are not recorded OPEN. They begin with what the chunk's
- *     nodes have, so its replica set stays. Programs of older versions did not count them
+ *     nodes have, so its replica set stays
  */
 public record ChunkRow(
         ChunkId id,
@@ -53,12 +53,6 @@ public record ChunkRow(
         long frozenEpoch,
         @Nullable ChunkId origin,
         int copies) {
-    /**
-     * Value of {@link #lastWriter} where several sessions wrote. Only rows of earlier versions have
-     * it.
-     */
-    public static final long SHARED = -1;
-
     /** A new chunk, OPEN in its first epoch. Its key is made under its own id. */
     public static ChunkRow created(
             ChunkId id,

@@ -55,8 +55,7 @@ public final class Chunks {
     /** A copy is OPEN or deleted, so it no longer needs its origin. */
     static void releaseOrigin(NamespaceTables tables, ChunkId origin) {
         ChunkRow row = chunkOrThrow(tables, origin);
-        // A program of an older version may have made the copy, and did not count it.
-        tables.putChunk(row.withCopies(Math.max(0, row.copies() - 1)));
+        tables.putChunk(row.withCopies(row.copies() - 1));
         release(tables, origin);
     }
 

@@ -46,10 +46,6 @@ public final class Evicted {
         if (chunk.exposed() || chunk.lastWriter() == 0) {
             return chunk.exposed();
         }
-        if (chunk.lastWriter() == ChunkRow.SHARED) {
-            return true; // The server has no list of the sessions that shared the file, so any of
-            // them may be evicted.
-        }
         SessionRow writer = tables.session(new SessionId(chunk.lastWriter()));
         return writer == null
                 ? chunk.lastWriter() <= tables.counter(Counter.EVICTED_FLOOR)

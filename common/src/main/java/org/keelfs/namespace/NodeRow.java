@@ -7,14 +7,12 @@ import org.keelfs.model.NodeId;
  *
  * @param id never used twice
  * @param storeIdentity 16 random bytes made with its store; not to be changed
- * @param startCounter of its last start; used to detect an older copy only while {@code lastStart}
- *     is 0
  * @param name of its certificate; a node that lost its disk has several stores under one name
  * @param host where it listens
  * @param port where it listens
  * @param rack failure domain for placement
  * @param gone removed: its store takes no part any more
- * @param lastStart random id of the start that registered last; 0 in rows of older versions
+ * @param lastStart random id of the start that registered last
  * @param registration number drawn for its last registration, greater each time
  * @param logEnd the greatest end of its durable log that it reported since then
  * @param muteEpoch the store lost data (R12), and its seals before this epoch do not count; 0 for
@@ -29,7 +27,6 @@ import org.keelfs.model.NodeId;
 public record NodeRow(
         NodeId id,
         byte[] storeIdentity,
-        long startCounter,
         String name,
         String host,
         int port,
@@ -75,7 +72,6 @@ public record NodeRow(
         return new NodeRow(
                 id,
                 storeIdentity,
-                startCounter,
                 name,
                 host,
                 port,

@@ -9,8 +9,8 @@ import org.keelfs.model.SessionId;
  * @param mountId stable identity of the mount, 16 bytes; not to be changed
  * @param volume number of its volume
  * @param state see {@link State}
- * @param certificate SHA-256 of role and name in the client's certificate, 32 bytes; in older rows
- *     of the certificate itself; not to be changed
+ * @param certificate SHA-256 of role and name in the client's certificate, 32 bytes; not to be
+ *     changed
  * @param answeredSequence the last command that is answered
  * @param acknowledgedSequence the session has the answers up to this command, so they are deleted
  * @param pool inode numbers that the session may give to new inodes

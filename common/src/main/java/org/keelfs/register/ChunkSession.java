@@ -192,7 +192,7 @@ public class ChunkSession {
     }
 
     /** A replica told its digest in the answer to this write. */
-    public void onDigest(Timestamp write, @Nullable Digest told) {
+    public void onDigest(Timestamp write, Digest told) {
         if (write.equals(lastAlone)) {
             digest = told;
         }

@@ -1,7 +1,6 @@
 package org.keelfs.register;
 
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** The answer of a replica. STALE and UNSEALED are never an acknowledgement. */
 public sealed interface RegisterReply {
@@ -31,9 +30,9 @@ public sealed interface RegisterReply {
      * To WRITE: this value or a newer one is durable.
      *
      * @param allocatedDelta change in sectors that hold data
-     * @param digest of the replica after it; null from nodes of older versions
+     * @param digest of the replica after it
      */
-    record Stored(int allocatedDelta, @Nullable Digest digest) implements RegisterReply {}
+    record Stored(int allocatedDelta, Digest digest) implements RegisterReply {}
 
     /** To PROBE. */
     record ProbeOk() implements RegisterReply {}

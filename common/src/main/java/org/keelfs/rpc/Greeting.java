@@ -28,10 +28,10 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  */
 final class Greeting extends ChannelInboundHandlerAdapter {
     /**
-     * Version of the protocol. Peers of another version are refused. Raise it with every change
-     * that older versions would misread.
+     * Version of the protocol. Peers of another version are refused. Raise it with every change of
+     * a message.
      */
-    static final int VERSION = 2;
+    static final int VERSION = 3;
 
     /** Result of the greeting. One of the two methods is called, once. */
     interface Outcome {

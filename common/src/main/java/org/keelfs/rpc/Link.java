@@ -63,7 +63,6 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private final FrameDecoder decoder;
     private final PeerIdentity identity;
     private final ByteString subject;
-    private final ByteString fingerprint;
     private final String address;
     private final RpcAuthority authority;
     private final RpcHandler handler;
@@ -97,7 +96,6 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         this.statistics = transport.statistics();
         this.identity = identity;
         this.subject = ByteString.fromHex(identity.subject());
-        this.fingerprint = ByteString.fromHex(identity.fingerprint());
         this.address = String.valueOf(channel.remoteAddress()).replaceFirst("^.*/", "");
         this.outgoing = new CallFactory(transport, channel.eventLoop(), toString());
         this.authority = authority;
@@ -136,11 +134,6 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     @Override
     public ByteString subject() {
         return subject;
-    }
-
-    @Override
-    public boolean isSubject(ByteString other) {
-        return subject.equals(other) || fingerprint.equals(other);
     }
 
     @Override

@@ -23,14 +23,6 @@ public interface RpcPeer extends RpcCaller {
     ByteString subject();
 
     /**
-     * Whether a session or capability belongs to this peer. Older ones are bound to the certificate
-     * itself.
-     *
-     * @param subject 32 bytes
-     */
-    boolean isSubject(ByteString subject);
-
-    /**
      * Sends a request that gets no reply, in order with all other messages. Never blocks. The
      * request is dropped when the connection has ended, or the peer has too much to read.
      */

@@ -26,17 +26,11 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 
 /**
- * Rows as bytes: a format version, then the fields in order, without those of the key. Append a new
- * field at the end and raise the format version. A reader uses the default value for an older row.
+ * Rows as bytes: a format version, then the fields in order, without those of the key. A change of
+ * a row needs a new format number of the metadata store ({@code StoreFormat}).
  */
 final class RowCodec {
     private static final int FORMAT = 1;
-
-    /**
-     * For chunks above index 2^31 - 1, which older programs would read wrong. Everything else is as
-     * before.
-     */
-    private static final int FORMAT_FAR_CHUNK = 2;
 
     private static final FileType[] TYPES = FileType.values();
 
@@ -174,7 +168,7 @@ final class RowCodec {
 
     static byte[] encode(ChunkRow row) {
         RowWriter out =
-                new RowWriter(row.index() > Integer.MAX_VALUE ? FORMAT_FAR_CHUNK : FORMAT)
+                new RowWriter(FORMAT)
                         .number(row.inode().value())
                         .number(row.index())
                         .number(row.epoch())
@@ -206,7 +200,7 @@ final class RowCodec {
     }
 
     static ChunkRow chunk(ChunkId id, byte[] bytes) {
-        RowReader in = new RowReader(bytes, FORMAT_FAR_CHUNK);
+        RowReader in = new RowReader(bytes, FORMAT);
         InodeId inode = new InodeId(in.number());
         long index = in.number();
         long epoch = in.number();
@@ -221,7 +215,7 @@ final class RowCodec {
         ReplicaSet replicas = replicas(in);
         @Nullable Hint hint =
                 in.flag() ? new Hint(in.number(), new Digest(in.number(), in.number())) : null;
-        // Rows of older versions end here, and so do rows of chunks that were never frozen.
+        // The row of a chunk that was never frozen ends here.
         long frozenEpoch = in.hasMore() ? in.number() : 0;
         @Nullable ChunkId origin = in.hasMore() && in.flag() ? new ChunkId(in.number()) : null;
         int copies = in.hasMore() ? in.integer() : 0;
@@ -301,9 +295,7 @@ final class RowCodec {
                 in.bytes(),
                 in.number(),
                 in.number(),
-                in.hasMore()
-                        ? new InodePool(in.number(), in.number(), in.number(), in.number())
-                        : InodePool.EMPTY);
+                new InodePool(in.number(), in.number(), in.number(), in.number()));
     }
 
     static byte[] encode(VolumeRow row) {
@@ -334,7 +326,6 @@ final class RowCodec {
     static byte[] encode(NodeRow row) {
         return new RowWriter(FORMAT)
                 .bytes(row.storeIdentity())
-                .number(row.startCounter())
                 .text(row.name())
                 .text(row.host())
                 .number(row.port())
@@ -356,19 +347,18 @@ final class RowCodec {
         return new NodeRow(
                 id,
                 in.bytes(),
-                in.number(),
                 in.text(),
                 in.text(),
                 in.integer(),
                 in.text(),
                 in.flag(),
-                in.hasMore() ? in.number() : 0,
-                in.hasMore() ? in.number() : 0,
-                in.hasMore() ? in.number() : 0,
-                in.hasMore() ? in.number() : 0,
-                in.hasMore() && in.flag(),
-                in.hasMore() ? in.text() : "",
-                in.hasMore() ? in.integer() : 0,
-                in.hasMore() ? in.number() : 0);
+                in.number(),
+                in.number(),
+                in.number(),
+                in.number(),
+                in.flag(),
+                in.text(),
+                in.integer(),
+                in.number());
     }
 }

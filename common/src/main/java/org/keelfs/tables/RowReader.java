@@ -8,17 +8,17 @@ final class RowReader {
     private final byte[] bytes;
     private int at;
 
-    /** Refuses a row whose format is newer than this program. */
-    RowReader(byte[] bytes, int formatVersionMax) {
+    /** Refuses a row of another format. */
+    RowReader(byte[] bytes, int formatVersion) {
         this.bytes = bytes;
         int version = one();
-        if (version < 1 || version > formatVersionMax) {
+        if (version != formatVersion) {
             throw new IllegalStateException(
-                    "a row of format " + version + ", this program knows " + formatVersionMax);
+                    "a row of format " + version + ", this program knows " + formatVersion);
         }
     }
 
-    /** False at the end of the row. Older rows lack the newer fields. */
+    /** False at the end of the row. A row may end before fields that are not set. */
     boolean hasMore() {
         return at < bytes.length;
     }

@@ -276,12 +276,8 @@ public final class RegisterCodec {
             case RegisterReply.Applied(int allocatedDelta) -> result.setApplied(allocatedDelta);
             case RegisterReply.Have(long sealed, var digest) ->
                     result.setHave(encode(sealed, digest));
-            case RegisterReply.Stored(int allocatedDelta, var digest) -> {
-                result.setStored(allocatedDelta);
-                if (digest != null) {
-                    result.setDigest(encode(digest));
-                }
-            }
+            case RegisterReply.Stored(int allocatedDelta, var digest) ->
+                    result.setStored(allocatedDelta).setDigest(encode(digest));
             case RegisterReply.ProbeOk _ -> result.setProbeOk(EMPTY);
             case RegisterReply.Stale(long promised) -> result.setStale(promised);
             case RegisterReply.Unsealed(long sealed) -> result.setUnsealed(sealed);
@@ -322,10 +318,7 @@ public final class RegisterCodec {
                 var state = decode(result.getHave());
                 yield new RegisterReply.Have(state.sealed(), state.digest());
             }
-            case STORED ->
-                    new RegisterReply.Stored(
-                            result.getStored(),
-                            result.hasDigest() ? decode(result.getDigest()) : null);
+            case STORED -> new RegisterReply.Stored(result.getStored(), decode(result.getDigest()));
             case PROBE_OK -> new RegisterReply.ProbeOk();
             case STALE -> new RegisterReply.Stale(result.getStale());
             case UNSEALED -> new RegisterReply.Unsealed(result.getUnsealed());

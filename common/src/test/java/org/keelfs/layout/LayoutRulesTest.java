@@ -50,7 +50,7 @@ class LayoutRulesTest {
     private static LayoutRules.Ask ask(
             SessionId session, LeaseState lease, boolean write, long knownEpoch, boolean newEpoch) {
         var use = write ? Use.CHANGE : Use.READ;
-        var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, true, use);
+        var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, use);
         return new LayoutRules.Ask(session, lease, want, null, 0);
     }
 
@@ -70,10 +70,9 @@ class LayoutRulesTest {
         private static final WholeChunk BEFORE_A =
                 new WholeChunk(new ChunkId(3), EPOCH, null, 12, 100);
 
-        private static LayoutDecision next(
-                LeaseMode mode, boolean canTakeOver, WholeChunk before, long lastEviction) {
+        private static LayoutDecision next(LeaseMode mode, WholeChunk before, long lastEviction) {
             var write = mode == LeaseMode.WRITE;
-            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, canTakeOver, Use.READ);
+            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, Use.READ);
             var lease = new LeaseState(FILE, mode, 7, EPOCH + 5);
             return decide(
                     chunk(0, true), new LayoutRules.Ask(A, lease, want, before, lastEviction));
@@ -81,26 +80,21 @@ class LayoutRulesTest {
 
         @Test
         void theNextWriterTakesTheEpochOver() {
-            var next = next(LeaseMode.WRITE, true, BEFORE_A, EPOCH - 1);
+            var next = next(LeaseMode.WRITE, BEFORE_A, EPOCH - 1);
             assertEquals(LayoutDecision.TAKE_OVER, next);
-            assertEquals(LayoutDecision.GO_ON, next(LeaseMode.READ, true, BEFORE_A, 0));
+            assertEquals(LayoutDecision.GO_ON, next(LeaseMode.READ, BEFORE_A, 0));
         }
 
         @Test
         void aSessionEvictedSinceThenMayStillReadInTheEpoch() {
-            var next = next(LeaseMode.WRITE, true, BEFORE_A, EPOCH);
+            var next = next(LeaseMode.WRITE, BEFORE_A, EPOCH);
             assertEquals(LayoutDecision.FRESH, next);
-        }
-
-        @Test
-        void aMountOfAnOlderVersionSealsAnew() {
-            assertEquals(LayoutDecision.FRESH, next(LeaseMode.WRITE, false, BEFORE_A, 0));
         }
 
         @Test
         void whatWasHandedOverInAnotherEpochDoesNotCount() {
             var older = new WholeChunk(new ChunkId(3), EPOCH - 1, null, 12, 100);
-            assertEquals(LayoutDecision.FRESH, next(LeaseMode.WRITE, true, older, 0));
+            assertEquals(LayoutDecision.FRESH, next(LeaseMode.WRITE, older, 0));
         }
     }
 
@@ -111,7 +105,7 @@ class LayoutRulesTest {
         }
 
         private static LayoutRules.Ask ask(LeaseMode mode, boolean write, Use use) {
-            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, true, use);
+            var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, use);
             return new LayoutRules.Ask(A, new LeaseState(FILE, mode, 7, BEFORE), want, null, 0);
         }
 
@@ -156,14 +150,6 @@ class LayoutRulesTest {
         assertEquals(LayoutDecision.GO_ON, decide(chunk(0, true), earlier));
         var same = ask(A, lease, false, EPOCH, true);
         assertEquals(LayoutDecision.FRESH, decide(chunk(0, true), same));
-    }
-
-    /** Stores of earlier versions have such rows. */
-    @Test
-    void theEpochOfManyWritersGoesOnForNobody() {
-        ChunkRow drawn = chunk(ChunkRow.SHARED, true);
-        assertEquals(LayoutDecision.FRESH, decide(drawn, ask(A, LeaseMode.WRITE, BEFORE, 0)));
-        assertEquals(LayoutDecision.FRESH, decide(drawn, ask(A, LeaseMode.READ, BEFORE, 0)));
     }
 
     @Nested

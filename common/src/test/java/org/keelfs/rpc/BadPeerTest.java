@@ -51,6 +51,7 @@ class BadPeerTest {
     @TempDir Path directory;
 
     private TlsIdentity client;
+    private TlsIdentity metadata;
     private RpcTransport far;
     private RpcTransport near;
     private RpcServer server;
@@ -65,7 +66,8 @@ class BadPeerTest {
         var authority = CertificateAuthority.create(directory.resolve("ping" + pingMs));
         client = authority.issue("client1", Role.CLIENT, List.of());
         var config = RpcConfig.DEFAULT.withPingMs(pingMs).withBytesMax(MIB, MIB, MIB);
-        far = new RpcTransport(authority.issue("metadata1", Role.METADATA, List.of()), config);
+        metadata = authority.issue("metadata1", Role.METADATA, List.of());
+        far = new RpcTransport(metadata, config);
         near = new RpcTransport(client, config);
         server =
                 far.listen(
@@ -89,6 +91,41 @@ class BadPeerTest {
             assertEnds(bad);
         }
         callGood();
+    }
+
+    @Test
+    void aClientOfAnotherVersionIsCutOff() throws Exception {
+        try (var other = connected()) {
+            assertEquals(Greeting.VERSION, receive(other).getVersion());
+            send(other, hello(Greeting.VERSION - 1));
+            // A connection that is up would get a PING before it ends.
+            assertEquals(-1, other.getInputStream().read());
+        }
+        callGood();
+    }
+
+    @Test
+    void aServerOfAnotherVersionIsRefusedWithBothNumbers() throws Exception {
+        int version = Greeting.VERSION - 1;
+        try (var listener =
+                context(metadata)
+                        .getServerSocketFactory()
+                        .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            var call =
+                    near.connect("127.0.0.1", listener.getLocalPort(), Role.METADATA, 1)
+                            .call(RpcMethod.STATFS, StatfsRequest.getDefaultInstance(), TIMEOUT_MS);
+            try (var other = (SSLSocket) listener.accept()) {
+                send(other, hello(version));
+                var failure = assertThrows(ExecutionException.class, call::get);
+                var refusal = assertInstanceOf(RpcException.class, failure.getCause());
+                assertEquals(RpcStatus.REFUSED, refusal.status());
+                String line = String.valueOf(refusal.getMessage());
+                assertTrue(
+                        line.endsWith(
+                                "it speaks version " + version + ", this side " + Greeting.VERSION),
+                        line);
+            }
+        }
     }
 
     @Test
@@ -281,13 +318,7 @@ class BadPeerTest {
      */
     private SSLSocket greeted() throws Exception {
         var socket = connected();
-        send(
-                socket,
-                frame(
-                        RpcHeader.newBuilder()
-                                .setKind(RpcHeader.Kind.HELLO)
-                                .setVersion(Greeting.VERSION)
-                                .build()));
+        send(socket, hello(Greeting.VERSION));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
         send(socket, request(RpcMethod.STATFS, Long.MAX_VALUE));
         while (receive(socket).getKind() != RpcHeader.Kind.REPLY) {
@@ -303,21 +334,31 @@ class BadPeerTest {
     }
 
     /** The JDK's TLS, so that this side obeys nobody's rules. */
-    private SSLSocket connected() throws Exception {
+    private static SSLContext context(TlsIdentity identity) throws Exception {
         var keys = KeyStore.getInstance("PKCS12");
         keys.load(null, null);
-        keys.setCertificateEntry("ca", client.authority());
-        var chain = new java.security.cert.Certificate[] {client.certificate()};
-        keys.setKeyEntry("me", client.key(), new char[0], chain);
+        keys.setCertificateEntry("ca", identity.authority());
+        var chain = new java.security.cert.Certificate[] {identity.certificate()};
+        keys.setKeyEntry("me", identity.key(), new char[0], chain);
         var keyManagers = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         keyManagers.init(keys, new char[0]);
         var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
         trust.init(keys);
         var context = SSLContext.getInstance("TLSv1.3");
         context.init(keyManagers.getKeyManagers(), trust.getTrustManagers(), null);
+        return context;
+    }
+
+    private static byte[] hello(int version) {
+        return frame(
+                RpcHeader.newBuilder().setKind(RpcHeader.Kind.HELLO).setVersion(version).build());
+    }
+
+    private SSLSocket connected() throws Exception {
         var socket =
                 (SSLSocket)
-                        context.getSocketFactory()
+                        context(client)
+                                .getSocketFactory()
                                 .createSocket(
                                         InetAddress.getLoopbackAddress(),
                                         server.address().getPort());

@@ -4,7 +4,6 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -180,7 +179,6 @@ class RowCodecTest {
                 new NodeRow(
                         new NodeId(4),
                         anyBytes(),
-                        17,
                         "n4",
                         "127.0.0.1",
                         65535,
@@ -199,10 +197,6 @@ class RowCodecTest {
         assertEquals(node.machine(), nodeBack.machine());
         assertEquals(node.port(), nodeBack.port());
         assertArrayEquals(RowCodec.encode(node), RowCodec.encode(nodeBack));
-        // A row of a program that did not know machines ends earlier.
-        byte[] bytes = RowCodec.encode(node.serving());
-        byte[] older = Arrays.copyOf(bytes, bytes.length - "m1".length() - 3);
-        assertEquals("", RowCodec.node(node.id(), older).machine());
     }
 
     private static ChunkRow chunkAt(long index) {
@@ -210,13 +204,11 @@ class RowCodecTest {
         return ChunkRow.created(new ChunkId(9), new InodeId(5), index, 1, new byte[0], set, 0);
     }
 
-    /** Programs that know 31 bits of an index refuse what they would take for another chunk. */
     @Test
-    void aChunkBehindIndex31BitsHasALaterFormatAndOthersTheOldOne() {
+    void aChunkIndexMayHaveMoreThan31Bits() {
         for (long index : new long[] {0, Integer.MAX_VALUE, 1L << 31, 1L << 43}) {
             byte[] bytes = RowCodec.encode(chunkAt(index));
             assertEquals(index, RowCodec.chunk(new ChunkId(9), bytes).index());
-            assertEquals(index < 1L << 31 ? 1 : 2, bytes[0]);
         }
     }
 
@@ -230,7 +222,7 @@ class RowCodecTest {
     }
 
     @Test
-    void aRowOfALaterFormatIsRefused() {
+    void aRowOfAnotherFormatIsRefused() {
         assertThrows(
                 IllegalStateException.class, () -> RowCodec.volume(1, new byte[] {99, 0, 0, 0}));
     }

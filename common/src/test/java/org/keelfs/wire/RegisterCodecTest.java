@@ -290,9 +290,7 @@ class RegisterCodecTest {
                 case 3 -> new RegisterReply.Staged();
                 case 4 -> new RegisterReply.Applied(random.nextInt());
                 case 5 -> new RegisterReply.Have(random.nextLong(), digest());
-                case 6 ->
-                        new RegisterReply.Stored(
-                                random.nextInt(), random.nextBoolean() ? digest() : null);
+                case 6 -> new RegisterReply.Stored(random.nextInt(), digest());
                 case 7 -> new RegisterReply.ProbeOk();
                 case 8 -> new RegisterReply.Stale(random.nextLong());
                 case 9 -> new RegisterReply.Unsealed(random.nextLong());

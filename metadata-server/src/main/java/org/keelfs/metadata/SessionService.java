@@ -225,7 +225,6 @@ final class SessionService {
                         .setVolume(Wire.encode(opened.volume()))
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
-                        .setEarlyChunks(true)
                         .build());
     }
 

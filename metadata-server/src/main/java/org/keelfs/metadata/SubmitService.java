@@ -328,8 +328,7 @@ final class SubmitService {
     /** The mount forgets the lease of an inode that it has removed, and never returns it. */
     private void dropLeasesOfRemoved(Batch batch) {
         List<Command> commands = batch.request.getCommandsList();
-        if (!batch.request.getForgetsRemoved()
-                || commands.stream().noneMatch(c -> c.hasUnlink() || c.hasRename() || c.hasPin())) {
+        if (commands.stream().noneMatch(c -> c.hasUnlink() || c.hasRename() || c.hasPin())) {
             return;
         }
         Set<InodeId> used = new LinkedHashSet<>();

@@ -124,25 +124,24 @@ final class TestServer implements AutoCloseable {
     }
 
     /** A storage node that says it is there. */
-    RegisterNodeReply registerNode(String name, int identity, long startCounter, boolean damaged)
+    RegisterNodeReply registerNode(String name, int identity, long start, boolean damaged)
             throws IOException {
         return call(
                 connect(name, Role.NODE),
                 RpcMethod.REGISTER_NODE,
-                registration(name, identity, startCounter, damaged).build(),
+                registration(name, identity, start, damaged).build(),
                 RegisterNodeReply.parser());
     }
 
     static RegisterNodeRequest.Builder registration(
-            String name, int identity, long startCounter, boolean damaged) {
+            String name, int identity, long start, boolean damaged) {
         return RegisterNodeRequest.newBuilder()
                 .setName(name)
                 .setHost("127.0.0.1")
                 .setPort(1000 + identity)
                 .setRack("rack-" + name)
                 .setStoreIdentity(storeIdentity(identity))
-                .setStartCounter(startCounter)
-                .addStarts(startCounter)
+                .addStarts(start)
                 .setLogDamaged(damaged)
                 .setTotalBytes(1L << 40)
                 .setFreeBytes(1L << 39);
@@ -194,7 +193,7 @@ final class TestServer implements AutoCloseable {
             var verdict =
                     verifier.verify(
                             batch.getCapabilities(0),
-                            request.peer()::isSubject,
+                            request.peer().subject(),
                             System.currentTimeMillis());
             var result = SectorResult.newBuilder();
             if (verdict instanceof CapabilityVerdict.Valid valid

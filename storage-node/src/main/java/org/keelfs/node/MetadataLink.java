@@ -202,7 +202,6 @@ final class MetadataLink implements AutoCloseable {
                                 .setRack(config.rack())
                                 .setMachine(config.failsWith())
                                 .setStoreIdentity(ByteString.copyFrom(identity.identity()))
-                                .setStartCounter(identity.startCounter())
                                 .setTotalBytes(store.totalBytes())
                                 .setFreeBytes(store.freeBytes())
                                 .setLogDamaged(identity.logDamaged())

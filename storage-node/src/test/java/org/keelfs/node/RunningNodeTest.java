@@ -33,6 +33,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.node.store.StoreLock;
 import org.keelfs.node.store.TestSectors;
+import org.keelfs.register.Digest;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterReply.Reason;
 import org.keelfs.register.RegisterRequest;
@@ -88,9 +89,9 @@ class RunningNodeTest {
         var two = TestSectors.of(3, 2);
         assertEquals(
                 List.of(
-                        new RegisterReply.Stored(256, null),
-                        new RegisterReply.Stored(3, null),
-                        new RegisterReply.Stored(0, null)),
+                        new RegisterReply.Stored(256, Digest.EMPTY),
+                        new RegisterReply.Stored(3, Digest.EMPTY),
+                        new RegisterReply.Stored(0, Digest.EMPTY)),
                 cluster.ask(
                         write(0, 256, 1, one),
                         write(300, 3, 2, two),
@@ -116,7 +117,8 @@ class RunningNodeTest {
     void aFlippedByteIsDetectedAndHealedByAWriteOfTheSameValue() throws Exception {
         var bytes = TestSectors.of(4, 1);
         assertEquals(
-                List.of(new RegisterReply.Stored(4, null)), cluster.ask(write(8, 4, 1, bytes)));
+                List.of(new RegisterReply.Stored(4, Digest.EMPTY)),
+                cluster.ask(write(8, 4, 1, bytes)));
         byte[] sector = TestSectors.bytes(bytes.sectors(2, 1));
         assertEquals(1, cluster.flip(Arrays.copyOfRange(sector, 100, 200)));
         assertEquals(List.of(new RegisterReply.Refused(Reason.DAMAGED)), cluster.ask(read(8, 4)));
@@ -129,7 +131,7 @@ class RunningNodeTest {
                 List.of(new SectorAnswer.CapabilityRefused(false)),
                 cluster.send(reader, write(10, 1, 2, bytes.sectors(2, 1))));
         assertEquals(
-                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(0, null))),
+                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(0, Digest.EMPTY))),
                 cluster.send(reader, write(10, 1, 1, bytes.sectors(2, 1))));
         var value = values(cluster.ask(read(10, 1)).getFirst()).getFirst();
         assertArrayEquals(sector, TestSectors.bytes(value.payload()));
@@ -162,7 +164,7 @@ class RunningNodeTest {
                 List.of(new SectorAnswer.Replied(new RegisterReply.Refused(Reason.NOT_A_MEMBER))),
                 cluster.send(c -> c.toBuilder().clearMembers().addMembers(1).build(), request));
         assertEquals(
-                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(1, null))),
+                List.of(new SectorAnswer.Replied(new RegisterReply.Stored(1, Digest.EMPTY))),
                 cluster.send(UnaryOperator.identity(), request));
     }
 
@@ -186,7 +188,7 @@ class RunningNodeTest {
     @Test
     void aFencedDeletionLeavesTheFloor() throws Exception {
         assertEquals(
-                List.of(new RegisterReply.Stored(1, null)),
+                List.of(new RegisterReply.Stored(1, Digest.EMPTY)),
                 cluster.ask(write(0, 1, 1, TestSectors.of(1, 1))));
         cluster.drops.add(
                 DropChunk.newBuilder().setChunk(CHUNK.value()).setFencedEpoch(EPOCH + 1).build());
@@ -203,7 +205,7 @@ class RunningNodeTest {
     @Test
     void aNodeThatLostDataStaysMuteAndOneThatIsReplacedStops() throws Exception {
         assertEquals(
-                List.of(new RegisterReply.Stored(1, null)),
+                List.of(new RegisterReply.Stored(1, Digest.EMPTY)),
                 cluster.ask(write(0, 1, 1, TestSectors.of(1, 1))));
         cluster.busy.set(2);
         for (long told : List.of(EPOCH + 1, 0L)) {
@@ -229,7 +231,7 @@ class RunningNodeTest {
     @Test
     void aFullDiskTakesPromisesAndDeletionsButNoSectors() throws Exception {
         assertEquals(
-                List.of(new RegisterReply.Stored(1, null)),
+                List.of(new RegisterReply.Stored(1, Digest.EMPTY)),
                 cluster.ask(write(0, 1, 1, TestSectors.of(1, 1))));
         cluster.stopNode();
         // A full node does not wait so long: room begins with what it is told to drop.
@@ -238,7 +240,7 @@ class RunningNodeTest {
         assertEquals(
                 List.of(
                         new RegisterReply.Refused(Reason.NO_SPACE),
-                        new RegisterReply.Stored(-1, null),
+                        new RegisterReply.Stored(-1, Digest.EMPTY),
                         new RegisterReply.ProbeOk()),
                 cluster.ask(
                         write(1, 1, 2, TestSectors.of(1, 2)),
@@ -267,7 +269,7 @@ class RunningNodeTest {
             }
             for (int i = 0; i < 200; i++) {
                 var replies = answers.get(i).get();
-                assertEquals(new RegisterReply.Stored(4, null), replies.getFirst());
+                assertEquals(new RegisterReply.Stored(4, Digest.EMPTY), replies.getFirst());
                 assertArrayEquals(
                         TestSectors.bytes(TestSectors.of(4, i)),
                         TestSectors.bytes(values(replies.getLast()).getFirst().payload()));

@@ -21,6 +21,7 @@ import java.util.function.UnaryOperator;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.register.Digest;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
@@ -188,7 +189,7 @@ final class TestCluster implements AutoCloseable {
                 .setSession(SESSION)
                 .setCertificate(
                         ByteString.copyFrom(
-                                HexFormat.of().parseHex(clientIdentity.self().fingerprint())))
+                                HexFormat.of().parseHex(clientIdentity.self().subject())))
                 .setChunk(chunk.value())
                 .addMembers(NODE)
                 .setMembersSince(1)
@@ -224,7 +225,7 @@ final class TestCluster implements AutoCloseable {
 
     private static SectorAnswer withoutDigest(SectorAnswer answer) {
         return answer instanceof SectorAnswer.Replied(RegisterReply.Stored(int delta, _))
-                ? new SectorAnswer.Replied(new RegisterReply.Stored(delta, null))
+                ? new SectorAnswer.Replied(new RegisterReply.Stored(delta, Digest.EMPTY))
                 : answer;
     }
 

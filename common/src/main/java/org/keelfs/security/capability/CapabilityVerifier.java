@@ -6,7 +6,6 @@ import java.security.MessageDigest;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Predicate;
 import javax.crypto.Mac;
 import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.NodeProto.Capability;
@@ -31,12 +30,11 @@ public final class CapabilityVerifier {
     /**
      * Checks signature, subject and expiry.
      *
-     * @param isSubject whether the other end of the connection is the subject that a capability
-     *     names
+     * @param subject of the other end of the connection
      * @param serverTimeMs clock of the metadata server, as heartbeats tell it
      */
     public CapabilityVerdict verify(
-            SignedCapability signed, Predicate<ByteString> isSubject, long serverTimeMs) {
+            SignedCapability signed, ByteString subject, long serverTimeMs) {
         Mac mac = keys.get(signed.getKeyId());
         if (mac == null) {
             return EXPIRED;
@@ -55,7 +53,7 @@ public final class CapabilityVerifier {
         } catch (InvalidProtocolBufferException e) {
             return new CapabilityVerdict.Invalid("signed, but garbled: " + e.getMessage());
         }
-        if (!isSubject.test(capability.getCertificate())) {
+        if (!subject.equals(capability.getCertificate())) {
             return new CapabilityVerdict.Invalid("issued to another certificate");
         }
         if (capability.getExpiresMs() <= serverTimeMs) {

@@ -27,15 +27,14 @@ class CapabilityTest {
     @Test
     void aCapabilityOfThisNodeAndCertificateIsValid() {
         Capability capability = capability().build();
-        var verdict = verifier.verify(signer.sign(NODE, capability, NOW), HOLDER::equals, NOW);
+        var verdict = verifier.verify(signer.sign(NODE, capability, NOW), HOLDER, NOW);
         assertEquals(new CapabilityVerdict.Valid(capability), verdict);
     }
 
     @Test
     void oneSignedForAnotherNodeIsInvalid() {
         var signed = signer.sign(new NodeId(4), capability().build(), NOW);
-        assertInstanceOf(
-                CapabilityVerdict.Invalid.class, verifier.verify(signed, HOLDER::equals, NOW));
+        assertInstanceOf(CapabilityVerdict.Invalid.class, verifier.verify(signed, HOLDER, NOW));
     }
 
     @Test
@@ -47,7 +46,7 @@ class CapabilityTest {
             bad[bit / 8] ^= (byte) (1 << bit % 8);
             var changed = signed.toBuilder().setCapability(ByteString.copyFrom(bad)).build();
             assertInstanceOf(
-                    CapabilityVerdict.Invalid.class, verifier.verify(changed, HOLDER::equals, NOW));
+                    CapabilityVerdict.Invalid.class, verifier.verify(changed, HOLDER, NOW));
         }
     }
 
@@ -56,30 +55,26 @@ class CapabilityTest {
         var signed = signer.sign(NODE, capability().build(), NOW);
         assertInstanceOf(
                 CapabilityVerdict.Invalid.class,
-                verifier.verify(signed, ByteString.copyFrom(new byte[32])::equals, NOW));
+                verifier.verify(signed, ByteString.copyFrom(new byte[32]), NOW));
     }
 
     @Test
     void itExpires() {
         var signed = signer.sign(NODE, capability().build(), NOW);
         assertInstanceOf(
-                CapabilityVerdict.Expired.class,
-                verifier.verify(signed, HOLDER::equals, NOW + 60_000));
+                CapabilityVerdict.Expired.class, verifier.verify(signed, HOLDER, NOW + 60_000));
     }
 
     @Test
     void keysRotateWithOverlap() {
         long later = NOW + CapabilityKeys.PERIOD_MS;
         var signed = signer.sign(NODE, capability().setExpiresMs(later + 1000).build(), later);
-        assertInstanceOf(
-                CapabilityVerdict.Valid.class, verifier.verify(signed, HOLDER::equals, later));
+        assertInstanceOf(CapabilityVerdict.Valid.class, verifier.verify(signed, HOLDER, later));
         var old = signer.sign(NODE, capability().setExpiresMs(later + 1000).build(), NOW);
         verifier.useKeys(keys.keysFor(NODE, later));
-        assertInstanceOf(
-                CapabilityVerdict.Valid.class, verifier.verify(old, HOLDER::equals, later));
+        assertInstanceOf(CapabilityVerdict.Valid.class, verifier.verify(old, HOLDER, later));
         verifier.useKeys(keys.keysFor(NODE, later + 5 * CapabilityKeys.PERIOD_MS));
-        assertInstanceOf(
-                CapabilityVerdict.Expired.class, verifier.verify(old, HOLDER::equals, NOW));
+        assertInstanceOf(CapabilityVerdict.Expired.class, verifier.verify(old, HOLDER, NOW));
     }
 
     private Capability.Builder capability() {

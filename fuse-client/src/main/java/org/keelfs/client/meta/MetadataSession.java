@@ -351,11 +351,6 @@ public final class MetadataSession implements AutoCloseable {
         return null;
     }
 
-    /** Whether the server gives chunks to files that it does not know yet. Older ones do not. */
-    public boolean hasEarlyChunks() {
-        return current().earlyChunks;
-    }
-
     /** Inode numbers of the server's last answer. Some may be used already. */
     public InodePool inodePool() {
         return current().pool;

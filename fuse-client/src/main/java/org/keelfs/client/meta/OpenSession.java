@@ -16,7 +16,6 @@ final class OpenSession {
     final VolumeInfo volume;
     final long leaseTermMs;
     final long renewMs;
-    final boolean earlyChunks;
     final UnforcedCommands commands;
 
     /** Only one task at a time brings a restarted server up to date. */
@@ -42,7 +41,6 @@ final class OpenSession {
         volume = reply.getVolume();
         leaseTermMs = reply.getLeaseTermMs();
         renewMs = reply.getRenewMs();
-        earlyChunks = reply.getEarlyChunks();
         newestIncarnation = reply.getServerIncarnation();
         incarnation = newestIncarnation;
         reclaimedIncarnation = newestIncarnation;
@@ -73,7 +71,6 @@ final class OpenSession {
                 .setFirstSequence(first)
                 .addAllCommands(batch)
                 .setForce(force)
-                .setForgetsRemoved(true)
                 .setAcknowledgedSequence(commands.acknowledged())
                 .setServerIncarnation(incarnation)
                 .build();

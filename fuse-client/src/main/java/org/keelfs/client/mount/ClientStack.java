@@ -157,7 +157,7 @@ public final class ClientStack implements AutoCloseable {
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
         var names =
                 new NamespaceWriter(
-                        session, leases, cache, Clock.SYSTEM, decidesNames(), timeoutMs);
+                        session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
         ChunkIo io = newChunkIo(names);
         closers.push(io::close);
         this.data =
@@ -262,15 +262,6 @@ public final class ClientStack implements AutoCloseable {
         } catch (IOException e) {
             throw new FsException(Errno.ENOENT, "password file " + file + " cannot be read");
         }
-    }
-
-    /** An older server would refuse the bytes of files whose commands are still queued. */
-    private boolean decidesNames() {
-        if (!session.hasEarlyChunks()) {
-            LOG.warn(
-                    "The metadata server is older than this mount, so each change of a name waits for it. Upgrade the server, and mount again.");
-        }
-        return session.hasEarlyChunks() && !config.syncNamespace();
     }
 
     private ChunkIo newChunkIo(NamespaceWriter names) {

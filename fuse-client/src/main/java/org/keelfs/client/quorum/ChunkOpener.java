@@ -189,7 +189,6 @@ final class ChunkOpener {
                         .setWrite(opening.offeredKey != null)
                         .setChange(opening.use == ChunkIo.Use.CHANGE)
                         .setFreeze(opening.use == ChunkIo.Use.FREEZE)
-                        .setTakesOver(true)
                         .setKnownEpoch(ended != 0 ? ended : opening.state.closedEpoch())
                         .setNewEpoch(ended != 0);
         if (opening.offeredKey != null) {

@@ -15,7 +15,7 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.ForceReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
-/** The answer to a batch at position 7 says up to where the log is forced. Older servers say 0. */
+/** The answer to a batch at position 7 says up to where the log is forced. */
 @Timeout(60)
 class ForcedAnswerTest {
     @ParameterizedTest

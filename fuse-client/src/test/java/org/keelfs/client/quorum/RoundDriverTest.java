@@ -20,6 +20,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.Digest;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RoundTimes;
@@ -105,7 +106,8 @@ class RoundDriverTest {
         chunk.beforeSending =
                 _ -> {
                     chunk.beforeSending = _ -> {};
-                    var stored = new SectorAnswer.Replied(new RegisterReply.Stored(1, null));
+                    var stored =
+                            new SectorAnswer.Replied(new RegisterReply.Stored(1, Digest.EMPTY));
                     for (NodeId node : NODES) {
                         driver.onAnswer(node, round.request(), stored, PayloadBuffer.EMPTY);
                     }

@@ -122,7 +122,6 @@ final class SimOpener {
                         String.valueOf(cluster.newValue()).getBytes(US_ASCII),
                         known == null ? 0 : known.epoch(),
                         known != null,
-                        true,
                         use);
         var session = client.session();
         client.<SimLayout>ask(

@@ -146,7 +146,7 @@ class RegisterCodecFuzzer {
                         new RegisterReply.Staged(),
                         new RegisterReply.Applied(-3),
                         new RegisterReply.Have(1, digest),
-                        new RegisterReply.Stored(4, null),
+                        new RegisterReply.Stored(4, Digest.EMPTY),
                         new RegisterReply.ProbeOk(),
                         new RegisterReply.Stale(5),
                         new RegisterReply.Unsealed(6),

@@ -76,7 +76,7 @@ public final class NodeAdmission {
                     request.getName(), certificate);
         }
         if (request.getStartsCount() == 0) {
-            return refused("its program is older than the metadata server: start it anew");
+            return refused("its request names no start");
         }
         Known same = null;
         Known newest = null;
@@ -140,10 +140,8 @@ public final class NodeAdmission {
 
     private static boolean isWhole(NodeRow row, RegisterNodeRequest request) {
         boolean continues =
-                row.lastStart() == 0
-                        ? request.getStartCounter() > row.startCounter()
-                        : request.getStartsList().contains(row.lastStart())
-                                || request.getRegistration() > row.registration();
+                request.getStartsList().contains(row.lastStart())
+                        || request.getRegistration() > row.registration();
         return continues && !request.getLogDamaged() && request.getLogEnd() >= row.logEnd();
     }
 
@@ -156,7 +154,6 @@ public final class NodeAdmission {
         return new NodeRow(
                 id,
                 request.getStoreIdentity().toByteArray(),
-                request.getStartCounter(),
                 request.getName(),
                 request.getHost(),
                 request.getPort(),

@@ -117,7 +117,6 @@ public final class Layouts {
                 usable ? want.getWrappedKey().toByteArray() : new byte[0],
                 want.getKnownEpoch(),
                 want.getNewEpoch(),
-                want.getTakesOver(),
                 want.getFreeze()
                         ? ChunkWant.Use.FREEZE
                         : want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ);

@@ -98,7 +98,7 @@ public final class Sessions {
         if (session == null) {
             throw new RpcException(RpcStatus.SESSION_GONE, "session " + id + " is not open");
         }
-        if (!peer.isSubject(session.subject)) {
+        if (!peer.subject().equals(session.subject)) {
             throw new RpcException(
                     RpcStatus.REFUSED,
                     "session %d belongs to another certificate than that of %s"

@@ -109,7 +109,9 @@ public final class RocksStore implements AutoCloseable {
                             queue ? queueOptions(familyOptions) : familyOptions));
         }
         try {
+            StoreFormat.check(directory);
             checkHistory(directory);
+            StoreFormat.maybeCreate(directory);
             db = RocksDB.open(options, directory.toString(), descriptors, handles);
         } catch (RocksDBException e) {
             closeOwned();
@@ -117,6 +119,9 @@ public final class RocksStore implements AutoCloseable {
             throw damaged
                     ? new StoreException(damaged(directory, String.valueOf(e.getMessage())))
                     : new StoreException("cannot open the metadata store in " + directory, e);
+        } catch (IOException e) {
+            closeOwned();
+            throw new StoreException("cannot open the metadata store in " + directory, e);
         } catch (StoreException e) {
             closeOwned();
             throw e;

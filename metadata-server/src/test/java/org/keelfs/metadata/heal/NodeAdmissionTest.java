@@ -33,7 +33,6 @@ class NodeAdmissionTest {
         return new NodeRow(
                 new NodeId(number),
                 identity(store).toByteArray(),
-                5,
                 name,
                 "10.0.0." + number,
                 70,
@@ -65,7 +64,6 @@ class NodeAdmissionTest {
                 .setHost("10.0.0.1")
                 .setPort(71)
                 .setStoreIdentity(identity(1))
-                .setStartCounter(6)
                 .addStarts(1000)
                 .addStarts(START)
                 .setLogEnd(500)
@@ -177,31 +175,7 @@ class NodeAdmissionTest {
     }
 
     @Test
-    void aStoreOfAnOlderVersionIsKnownByItsStartCounter() {
-        var before = row(17, 1, "node1", false);
-        know(
-                new NodeRow(
-                        before.id(),
-                        before.storeIdentity(),
-                        5,
-                        "node1",
-                        before.host(),
-                        before.port(),
-                        "r",
-                        false,
-                        0,
-                        0,
-                        0,
-                        0,
-                        false,
-                        "",
-                        0,
-                        0),
-                LastStart.SILENT);
-        var upgraded = node1().clearStarts().addStarts(START);
-        assertAdmitted(17, 0, upgraded);
-        assertAdmitted(17, FRESH, upgraded.setStartCounter(5));
-        var older = decide(node1().clearStarts());
-        assertTrue(assertInstanceOf(Answer.Refused.class, older).reason().contains("older"));
+    void aRequestWithoutAStartIsRefused() {
+        assertRefused("its request names no start", false, node1().clearStarts());
     }
 }

@@ -12,7 +12,6 @@ public final class NodeRows {
         return new NodeRow(
                 new NodeId(number),
                 new byte[16],
-                1,
                 name,
                 "h",
                 number,

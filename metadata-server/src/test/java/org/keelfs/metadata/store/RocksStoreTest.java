@@ -2,7 +2,10 @@ package org.keelfs.metadata.store;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,6 +54,38 @@ class RocksStoreTest {
         }
         try (RocksStore again = RocksStore.open(directory, StoreBudget.SMALL)) {
             assertEquals(all(memory), again.read(RocksStoreTest::all));
+        }
+    }
+
+    @Test
+    void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs() throws IOException {
+        RocksStore.open(directory, StoreBudget.SMALL).close();
+        Path format = directory.resolve("format");
+        Files.writeString(format, "99\n");
+        assertRefused("has format 99");
+        Files.delete(format);
+        assertRefused("has no format number");
+    }
+
+    private void assertRefused(String reason) throws IOException {
+        List<Path> before = files();
+        var refusal =
+                assertThrows(
+                        StoreException.class,
+                        () -> RocksStore.open(directory, StoreBudget.SMALL).close());
+        assertEquals(
+                "the metadata store in "
+                        + directory
+                        + " "
+                        + reason
+                        + ", and this program reads only format 2: use the build of Keelfs that wrote the store",
+                refusal.getMessage());
+        assertEquals(before, files());
+    }
+
+    private List<Path> files() throws IOException {
+        try (var files = Files.list(directory)) {
+            return files.sorted().toList();
         }
     }
 

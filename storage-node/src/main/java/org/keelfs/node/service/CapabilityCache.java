@@ -37,7 +37,7 @@ final class CapabilityCache {
                 && before.verdict().capability().getExpiresMs() > now) {
             return before.verdict();
         }
-        var verdict = verifier.verify(signed, peer::isSubject, now);
+        var verdict = verifier.verify(signed, subject, now);
         if (verdict instanceof CapabilityVerdict.Valid valid) {
             if (known.size() >= ENTRIES_MAX) {
                 known.clear();

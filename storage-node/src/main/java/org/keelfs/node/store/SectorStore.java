@@ -119,10 +119,9 @@ public final class SectorStore implements AutoCloseable {
             throw new IOException("interrupted while the store was opened", e);
         }
         LOG.info(
-                "store open: {} records replayed, {} segments, start {}",
+                "store open: {} records replayed, {} segments",
                 outcome.records(),
-                log.segments().size(),
-                identity.startCounter());
+                log.segments().size());
         index.mute(identity.muteEpoch());
         threads.start("store-maintenance", this::maintain);
     }

@@ -18,22 +18,20 @@ import org.keelfs.wire.MessageLimits;
  * offset size
  *      0    4  magic "KLID"
  *      4    4  CRC-32C of the rest
- *      8    4  version 2; version 1 ends before the mute epoch
+ *      8    4  format of the whole store
  *     12    4  1 while the store knows of lost records and no mute epoch covers them
  *     16   16  identity
  *     32   16  seed of the log's checksums
- *     48    8  start counter
- *     56    8  mute epoch
- *     64    8  where the log ended, or -1
- *     72    8  number of the last registration
- *     80    4  node number, 0 before the first registration
- *     84    4  number n of starts
- *     88   8n  random id of each start, the oldest first
+ *     48    8  mute epoch
+ *     56    8  where the log ended, or -1
+ *     64    8  number of the last registration
+ *     72    4  node number, 0 before the first registration
+ *     76    4  number n of starts
+ *     80   8n  random id of each start, the oldest first
  * </pre>
  *
  * @param identity 16 random bytes, made with the store
  * @param logSeed 16 random bytes that never leave the node
- * @param startCounter of this start, from 1
  * @param logDamaged acknowledged data is lost, and the metadata server does not know it yet
  * @param muteEpoch seals before this epoch do not count; 0: nothing was ever lost
  * @param logEnd end of the log, as the first start after the last registration found it; -1 when
@@ -47,7 +45,6 @@ import org.keelfs.wire.MessageLimits;
 public record StoreIdentity(
         byte[] identity,
         byte[] logSeed,
-        long startCounter,
         boolean logDamaged,
         long muteEpoch,
         long logEnd,
@@ -56,10 +53,16 @@ public record StoreIdentity(
         List<Long> starts) {
     private static final String NAME = "identity";
     private static final String NEW_NAME = "identity.new";
-    private static final int BYTES_V1 = 56;
-    private static final int BYTES_MIN = 88;
+
+    /** Magic, checksum and format. Every format begins with these. */
+    private static final int HEAD_BYTES = 12;
+
+    private static final int BYTES_MIN = 80;
     private static final int MAGIC = 0x44494c4b;
-    private static final int VERSION = 2;
+
+    /** Raise this number with every change of this file, of the log or of the index. */
+    private static final int FORMAT = 3;
+
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;
 
@@ -81,7 +84,7 @@ public record StoreIdentity(
                             + NAME
                             + "': move its directory away to start as a new node");
         } else {
-            before = new StoreIdentity(random(), random(), 0, false, 0, NO_END, 0, 0, List.of());
+            before = new StoreIdentity(random(), random(), false, 0, NO_END, 0, 0, List.of());
         }
         var starts = new ArrayList<>(before.starts);
         if (starts.size() == STARTS_MAX) {
@@ -91,7 +94,6 @@ public record StoreIdentity(
         return new StoreIdentity(
                         before.identity,
                         before.logSeed,
-                        before.startCounter + 1,
                         before.logDamaged,
                         before.muteEpoch,
                         before.logEnd,
@@ -111,7 +113,6 @@ public record StoreIdentity(
         return new StoreIdentity(
                         identity,
                         logSeed,
-                        startCounter,
                         logDamaged || damaged,
                         muteEpoch,
                         logEnd == NO_END ? end : logEnd,
@@ -131,7 +132,6 @@ public record StoreIdentity(
         return new StoreIdentity(
                         identity,
                         logSeed,
-                        startCounter,
                         false,
                         Math.max(muteEpoch, muteSince),
                         NO_END,
@@ -155,7 +155,7 @@ public record StoreIdentity(
     private static StoreIdentity load(StoreFiles files) throws IOException {
         ByteBuffer in;
         try (var file = files.open(NAME)) {
-            if (file.size() < BYTES_V1 || file.size() > BYTES_MIN + 8 * STARTS_MAX) {
+            if (file.size() < HEAD_BYTES || file.size() > BYTES_MIN + 8 * STARTS_MAX) {
                 throw damaged();
             }
             in = ByteBuffer.allocate((int) file.size()).order(ByteOrder.LITTLE_ENDIAN);
@@ -165,19 +165,19 @@ public record StoreIdentity(
         if (in.getInt() != MAGIC || in.getInt() != checksum(in.array())) {
             throw damaged();
         }
-        int version = in.getInt();
+        int format = in.getInt();
+        if (format != FORMAT) {
+            throw new IOException(
+                    "the store has format "
+                            + format
+                            + ", and this program reads only format "
+                            + FORMAT
+                            + ": use the build of Keelfs that wrote the store");
+        }
         boolean logDamaged = in.getInt() != 0;
         byte[] identity = new byte[RANDOM_BYTES];
         byte[] seed = new byte[RANDOM_BYTES];
         in.get(identity).get(seed);
-        long counter = in.getLong();
-        if (version == 1) {
-            return new StoreIdentity(
-                    identity, seed, counter, logDamaged, 0, NO_END, 0, 0, List.of());
-        }
-        if (version != VERSION) {
-            throw new IOException("the store was written by a later version of Keelfs");
-        }
         long muteEpoch = in.getLong();
         long logEnd = in.getLong();
         long registration = in.getLong();
@@ -187,7 +187,7 @@ public record StoreIdentity(
             starts.add(in.getLong());
         }
         return new StoreIdentity(
-                identity, seed, counter, logDamaged, muteEpoch, logEnd, registration, node, starts);
+                identity, seed, logDamaged, muteEpoch, logEnd, registration, node, starts);
     }
 
     private static IOException damaged() {
@@ -199,8 +199,8 @@ public record StoreIdentity(
 
     private StoreIdentity saved(StoreFiles files) throws IOException {
         var out = ByteBuffer.allocate(BYTES_MIN + 8 * starts.size()).order(ByteOrder.LITTLE_ENDIAN);
-        out.putInt(MAGIC).putInt(0).putInt(VERSION).putInt(logDamaged ? 1 : 0);
-        out.put(identity).put(logSeed).putLong(startCounter);
+        out.putInt(MAGIC).putInt(0).putInt(FORMAT).putInt(logDamaged ? 1 : 0);
+        out.put(identity).put(logSeed);
         out.putLong(muteEpoch)
                 .putLong(logEnd)
                 .putLong(registration)

@@ -4,18 +4,24 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import java.util.stream.LongStream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
@@ -477,27 +483,28 @@ class SectorStoreTest {
         }
     }
 
-    @Test
-    void aStoreOfVersionOneGoesOn() throws Exception {
+    @ParameterizedTest
+    @ValueSource(ints = {2, 4})
+    void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format) throws Exception {
         var files = new MemoryFiles();
         var history = new ArrayList<Logged>();
-        StoreIdentity before;
         try (var life = new Life(files, history)) {
-            before = life.store.identity();
             life.store.commit().awaitDurable(life.append(put(1, 0, 3, 1), history));
         }
-        var old = java.nio.ByteBuffer.allocate(56).order(java.nio.ByteOrder.LITTLE_ENDIAN);
-        old.put(files.bytes("identity"), 0, 56).putInt(8, 1);
-        var crc = new java.util.zip.CRC32C();
-        crc.update(old.array(), 8, 48);
-        files.put("identity", old.putInt(4, (int) crc.getValue()).array());
-        try (var life = new Life(files, history)) {
-            var now = life.store.identity();
-            assertArrayEquals(before.identity(), now.identity());
-            assertEquals(2, now.startCounter());
-            assertEquals(1, now.starts().size());
-            assertFalse(now.logDamaged());
-            life.check("upgraded");
-        }
+        byte[] other = files.bytes("identity").clone();
+        var fields = ByteBuffer.wrap(other).order(ByteOrder.LITTLE_ENDIAN).putInt(8, format);
+        var crc = new CRC32C();
+        crc.update(other, 8, other.length - 8);
+        fields.putInt(4, (int) crc.getValue());
+        files.put("identity", other.clone());
+
+        var refusal = assertThrows(IOException.class, () -> new Life(files, history).close());
+
+        assertEquals(
+                "the store has format "
+                        + format
+                        + ", and this program reads only format 3: use the build of Keelfs that wrote the store",
+                refusal.getMessage());
+        assertArrayEquals(other, files.bytes("identity"));
     }
 }

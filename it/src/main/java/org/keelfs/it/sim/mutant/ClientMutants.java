@@ -11,6 +11,7 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.Digest;
 import org.keelfs.register.PayloadSource;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.RegisterReply;
@@ -194,7 +195,9 @@ final class ClientMutants {
                         long nowNs,
                         RoundEffects<WriteOutcome> out) {
                     var counted =
-                            refusal.isInstance(reply) ? new RegisterReply.Stored(0, null) : reply;
+                            refusal.isInstance(reply)
+                                    ? new RegisterReply.Stored(0, Digest.EMPTY)
+                                    : reply;
                     super.onReply(from, request, counted, nowNs, out);
                 }
             };

@@ -1,0 +1,63 @@
+package org.keelfs.metadata.store;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+
+/**
+ * The format number of the metadata store, as text in a small file beside the database. The file is
+ * forced before the database is created, and is checked before the database is opened.
+ */
+final class StoreFormat {
+    /** Raise this number with every change of a table, a key, a row or a recorded answer. */
+    private static final String FORMAT = "2";
+
+    private static final String NAME = "format";
+
+    /** RocksDB has this file in every database. */
+    private static final String DATABASE = "CURRENT";
+
+    private StoreFormat() {}
+
+    /** Refuses a database of another format. Changes nothing. */
+    static void check(Path directory) throws IOException {
+        if (!Files.exists(directory.resolve(DATABASE))) {
+            return;
+        }
+        Path file = directory.resolve(NAME);
+        String found =
+                Files.exists(file)
+                        ? Files.readString(file, StandardCharsets.ISO_8859_1).strip()
+                        : "";
+        if (!found.equals(FORMAT)) {
+            throw new StoreException(
+                    "the metadata store in "
+                            + directory
+                            + (found.matches("[0-9]{1,9}")
+                                    ? " has format " + found
+                                    : " has no format number")
+                            + ", and this program reads only format "
+                            + FORMAT
+                            + ": use the build of Keelfs that wrote the store");
+        }
+    }
+
+    /** Writes the file if the directory has no database yet. */
+    static void maybeCreate(Path directory) throws IOException {
+        if (Files.exists(directory.resolve(DATABASE))) {
+            return;
+        }
+        Files.createDirectories(directory);
+        force(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
+        force(directory);
+    }
+
+    private static void force(Path path) throws IOException {
+        try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
+    }
+}
