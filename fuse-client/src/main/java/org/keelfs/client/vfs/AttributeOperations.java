@@ -193,15 +193,35 @@ final class AttributeOperations {
         if ((size == null || (size == 0 && mayEmptyHere(state)))
                 && !state.isSending()
                 && !hasUnsentKill(state)) {
-            Attributes changed = tryLocal(call, state, change);
+            Attributes changed;
+            long stamp = beginResize(state, change);
+            try {
+                changed = tryLocal(call, state, change);
+            } finally {
+                endResize(state, stamp);
+            }
             if (changed != null) {
                 return changed;
             }
         }
         call.beforeWait();
         state.awaitSent();
+        long stamp = beginResize(state, change);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             return submit(call, state, change);
+        } finally {
+            endResize(state, stamp);
+        }
+    }
+
+    /** Returns 0 for a change that keeps the size. */
+    private static long beginResize(FileState state, AttributeChange change) {
+        return change.size() == null ? 0 : state.resizing.writeLock();
+    }
+
+    private static void endResize(FileState state, long stamp) {
+        if (stamp != 0) {
+            state.resizing.unlockWrite(stamp);
         }
     }
 
@@ -290,7 +310,6 @@ final class AttributeOperations {
         if (size != null) {
             long old = file.size();
             boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
-            // Change the size first: readers check it again after they have read the bytes.
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {

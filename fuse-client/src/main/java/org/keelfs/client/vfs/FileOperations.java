@@ -107,11 +107,18 @@ final class FileOperations {
     private int readUnderLease(Call call, InodeId inode, long offset, ByteBuffer target) {
         int start = target.position();
         FileState state = states.ifPresent(inode);
-        OwnedFile file = state == null ? null : state.ownedOrNull();
+        if (state == null) {
+            return readUpToSize(call, inode, offset, target);
+        }
         for (; ; target.position(start)) {
-            int shrinks = file == null ? 0 : file.shrinks();
+            long stamp = state.resizing.tryOptimisticRead();
+            if (stamp == 0) {
+                // The truncation keeps the state locked until its end.
+                states.locked(call, inode).close();
+                continue;
+            }
             int count = readUpToSize(call, inode, offset, target);
-            if (file == null || file.shrinks() == shrinks) {
+            if (state.resizing.validate(stamp)) {
                 return count;
             }
         }

@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.StampedLock;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -21,6 +22,13 @@ final class FileState implements AutoCloseable {
     final OpenHandles handles = new OpenHandles();
     final KernelPages pages = new KernelPages();
     final WriteErrors errors = new WriteErrors();
+
+    /**
+     * Held for writing while the server and this mount change the size and drop the bytes behind
+     * it. A read validates a stamp: the old size with the new bytes would show zeros that the file
+     * never had. The writer has locked this state.
+     */
+    final StampedLock resizing = new StampedLock();
 
     private final FileStates states;
     private final Condition sent;

@@ -1,6 +1,5 @@
 package org.keelfs.client.vfs;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 
@@ -30,9 +29,6 @@ final class OwnedFile {
 
     /** The nodes may hold bytes behind the size, up to this offset. */
     private long trimBound;
-
-    /** Number of truncations. Each one counts before its bytes are dropped. */
-    private final AtomicInteger shrinks = new AtomicInteger();
 
     /** Changes that still have to be sent. Size and mtime in here mean the current ones. */
     private volatile Unsent unsent = Unsent.NOTHING;
@@ -69,14 +65,6 @@ final class OwnedFile {
         trimBound = Math.max(trimBound, end);
     }
 
-    /**
-     * Number of truncations. A reader must read again if the number has changed: the old size with
-     * the new bytes would show zeros that were never there. Any thread.
-     */
-    int shrinks() {
-        return shrinks.get();
-    }
-
     void onWrite(long end, long nowNs, boolean killSuidGid) {
         boolean grows = end > size;
         if (grows) {
@@ -98,8 +86,6 @@ final class OwnedFile {
             long chunks = FileSize.chunks(newSize, chunkBytes);
             long chunkEnd = chunks == 0 ? 0 : FileSize.chunkEnd(chunks - 1, chunkBytes);
             trimBound = Math.min(Math.max(trimBound, size), chunkEnd);
-            size = newSize;
-            shrinks.incrementAndGet();
         }
         size = newSize;
         mtimeNs = newMtimeNs;
