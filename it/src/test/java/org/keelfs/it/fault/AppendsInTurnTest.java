@@ -16,7 +16,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AutoClose;
@@ -26,6 +25,7 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 
@@ -153,20 +153,29 @@ final class AppendsInTurnTest {
 
     @Test
     void aRestartOfTheServerNeitherLosesNorRepeatsALine() throws IOException {
-        try (var log = new Log("restarted")) {
-            log.append(LINES);
-            var restart =
-                    CompletableFuture.runAsync(
-                            () -> {
-                                cluster.kill9("metadata1");
-                                cluster.up();
-                            });
-            while (!restart.isDone()) {
-                log.append(LINES);
-            }
-            restart.join();
-            log.append(LINES);
-            log.check("a restart");
+        // The shell appends. If this JVM had the log open, each of its new child processes would
+        // close the handles, and close(2) waits for the server.
+        String script =
+                """
+                exec 3>>restarted 4>>'%s/restarted'; cd '%s'
+                lines=0
+                append() { for i in $(seq %d); do echo $((++lines)) >&$((3 + i %% 2)); done; }
+                append; touch begun
+                until [ -e back ]; do append; done
+                append; echo $lines
+                """
+                        .formatted(cluster.mount(2), directory, LINES);
+        Background appends = cluster.inBackground(script, SHELL.multipliedBy(2));
+        Cluster.await(SHELL, "the first lines", () -> Files.exists(directory.resolve("begun")));
+        cluster.kill9("metadata1");
+        cluster.up();
+        Files.createFile(directory.resolve("back"));
+        String lines = appends.join(SHELL).orThrow().strip();
+        for (int mount : List.of(1, 2)) {
+            cluster.shell(
+                            "seq %s | cmp - '%s/restarted'".formatted(lines, cluster.mount(mount)),
+                            SHELL)
+                    .orThrow();
         }
     }
 
