@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.config.ConfigFile;
@@ -34,17 +35,19 @@ public final class Cluster implements AutoCloseable {
 
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(60);
 
-    private static final Duration TRAIN_TIMEOUT = Duration.ofMinutes(5);
+    /** Limits of the pause between two checks of {@link #await}. */
+    private static final long PAUSE_NS_MIN = 20_000_000;
+
+    private static final long PAUSE_NS_MAX = 1_000_000_000;
 
     private static final String ASSERTIONS = "-ea:org.keelfs...";
 
     /**
-     * Without C2 a mount starts with two thirds of the CPU time. Most tests end before its code is
-     * worth it.
+     * Without C2 a mount starts with two thirds of the CPU time. Without eager compilation a
+     * cluster saves a sixth more. Most tests end before the compiled code is worth it.
      */
-    private static final String QUICK_START = " -XX:TieredStopAtLevel=1";
-
-    private static boolean trained;
+    private static final String QUICK_START =
+            " -XX:TieredStopAtLevel=1 -XX:+UnlockExperimentalVMOptions -XX:-AOTCompileEagerly";
 
     private final Path root;
     private final Path directory;
@@ -71,8 +74,7 @@ public final class Cluster implements AutoCloseable {
         environment.put("KEELFS_CLASSPATH", classPath());
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
         environment.put("KEELFS_JVM_FLAGS", ASSERTIONS + (builder.optimized ? "" : QUICK_START));
-        train();
-        // Training never runs beside a test, not even beside one that was cut short.
+        // scripts/test trains before the tests begin.
         environment.put("KEELFS_TRAIN", "off");
     }
 
@@ -82,19 +84,6 @@ public final class Cluster implements AutoCloseable {
                 System.getProperty(
                         "surefire.test.class.path", System.getProperty("java.class.path", ""));
         return ours.contains(jars + "/keelfs-") ? jars + "/*" : ours;
-    }
-
-    /**
-     * Trains once, before the first {@link #up}: otherwise that one would take longer than the
-     * others.
-     */
-    private void train() {
-        synchronized (Cluster.class) {
-            if (!trained) {
-                script("train", List.of("--if-needed"), TRAIN_TIMEOUT).orThrow();
-                trained = true;
-            }
-        }
     }
 
     /** Three nodes, three replicas, one mount, unless told otherwise. */
@@ -408,13 +397,25 @@ public final class Cluster implements AutoCloseable {
 
     /** Waits for a condition. A failure names the condition. */
     public static void await(Duration timeout, String forWhat, BooleanSupplier condition) {
+        // A condition that starts a JVM would keep a core busy. So each pause is as long as the
+        // check.
+        var checkNs = new AtomicLong();
         org.awaitility.Awaitility.await()
                 .alias("waiting for " + forWhat)
                 .pollInSameThread()
                 .pollDelay(Duration.ZERO)
-                .pollInterval(Duration.ofMillis(20))
+                .pollInterval(
+                        (_, _) ->
+                                Duration.ofNanos(
+                                        Math.clamp(checkNs.get(), PAUSE_NS_MIN, PAUSE_NS_MAX)))
                 .timeout(timeout)
-                .until(condition::getAsBoolean);
+                .until(
+                        () -> {
+                            long beganNs = System.nanoTime();
+                            boolean holds = condition.getAsBoolean();
+                            checkNs.set(System.nanoTime() - beganNs);
+                            return holds;
+                        });
     }
 
     /** Mounts below this cluster's directory, found without touching them. */

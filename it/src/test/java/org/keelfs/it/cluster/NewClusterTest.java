@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -22,6 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /** Six machines become a cluster, with one command on each of them. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.ALONE)
 final class NewClusterTest {
     private static final Logger LOG = LoggerFactory.getLogger(NewClusterTest.class);
     private static final Duration SETUP = Duration.ofSeconds(120);

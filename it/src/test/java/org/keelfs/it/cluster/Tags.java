@@ -14,6 +14,12 @@ public final class Tags {
     /** The part of {@code --all} for mounts that are broken on purpose. */
     public static final String VARIANTS = "variants";
 
+    /** The part of {@code --all} for faults that need many restarts or long timeouts. */
+    public static final String FAULTS = "faults";
+
+    /** The part of {@code --all} for large workloads. */
+    public static final String WORKLOADS = "workloads";
+
     /** The part of {@code --all} for long histories. */
     public static final String HISTORIES = "histories";
 

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -197,6 +198,7 @@ final class UpDownTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void downReturnsWithinAMinuteAndNamesWhatItCannotSave() {
         cluster.shell("echo base > base; sync -d base", SHELL).orThrow();
         for (String node : List.of("node1", "node2", "node3")) {

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -21,6 +22,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.FarNetwork;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -351,6 +353,7 @@ final class CutOffTest {
      * wait. B's programs have everything still open.
      */
     @Test
+    @Tag(Tags.FAULTS)
     void nothingIsLostWhenTheServerGoesDownWhileAMountReclaims() {
         shell("mkdir $B/many; rm -f $LOCAL/*").orThrow();
         Background program =

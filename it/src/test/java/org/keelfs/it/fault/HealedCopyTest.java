@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -13,12 +14,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /**
  * A copy by reference whose writer died before the copy was recorded OPEN (decision 0070). Its
  * replicas and those of its origin move to other nodes like all others.
  */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class HealedCopyTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 

@@ -3,6 +3,7 @@ package org.keelfs.it.fault;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -10,9 +11,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 
 /** A file that two mounts write in turn, on nodes that are emptied. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class HealedInTurnsTest {
     private static final Duration SHELL = Duration.ofSeconds(200);
 

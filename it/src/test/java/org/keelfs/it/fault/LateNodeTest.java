@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -15,9 +16,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 
 /** A storage node that comes back when its chunks are on other nodes. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class LateNodeTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final int SECTOR_BYTES = 4096;

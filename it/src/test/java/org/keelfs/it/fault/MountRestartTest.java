@@ -11,17 +11,20 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A mount that was killed comes back to the place it had. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class MountRestartTest {
     private static final Logger LOG = LoggerFactory.getLogger(MountRestartTest.class);
     private static final Duration SHELL = Duration.ofSeconds(60);

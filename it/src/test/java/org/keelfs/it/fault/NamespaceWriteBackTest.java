@@ -15,6 +15,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -24,6 +25,7 @@ import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /**
  * Names that a mount answers ahead of the server: what a killed mount leaves is what its programs
@@ -143,6 +145,7 @@ final class NamespaceWriteBackTest {
 
     /** The bytes of many new files are at the nodes before the server knows any of these files. */
     @Test
+    @Tag(Tags.WORKLOADS)
     void manyNamesThatWereReplacedShowWholeFiles() throws Exception {
         var _ =
                 shell(
@@ -252,6 +255,7 @@ final class NamespaceWriteBackTest {
     }
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void manyChangesFromBothMountsInOneDirectoryAreAllThere() {
         String seen =
                 shell(

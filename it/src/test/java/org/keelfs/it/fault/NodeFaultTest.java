@@ -17,6 +17,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -25,6 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /** Storage nodes die, come back and rot below a mount at work. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -119,6 +121,7 @@ final class NodeFaultTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void aStoreThatIsMissingOrAnOlderCopyOfItselfHasNoVote() {
         cluster.shell("echo old > version; sync -d version", SHELL).orThrow();
         cluster.stop("node1");

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -24,10 +25,12 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 
 /** Programs that people run, on several mounts of one volume at once. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 60, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.WORKLOADS)
 final class SeveralMountsProgramsTest {
     /** For longer runs: {@code -Dkeelfs.posix.exerciser=100000}. */
     private static final long OPERATIONS = Long.getLong("keelfs.posix.exerciser", 2_000);

@@ -28,6 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -37,6 +38,7 @@ import org.keelfs.it.check.SectorAccess;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.DirectIo;
+import org.keelfs.it.cluster.Tags;
 
 /**
  * Three mounts read, write and append to one file at once, past the kernel's cache; one of them
@@ -44,6 +46,7 @@ import org.keelfs.it.cluster.DirectIo;
  * answered and not sent. A longer run: {@code -Dkeelfs.shared.operations=N} for each thread.
  */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.HISTORIES)
 final class SharedFileTest {
     private static final int MOUNTS = 3;
     private static final int OPERATIONS = Integer.getInteger("keelfs.shared.operations", 120);

@@ -64,6 +64,7 @@ final class FaultyHistoryTest {
     }
 
     @Test
+    @Tag(Tags.HISTORIES)
     void noAppendIsLostOrRepeated() throws InterruptedException {
         var _ = history("appends", "a", SEED, SECONDS * 2 / 3);
     }
