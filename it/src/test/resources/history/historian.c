@@ -1,6 +1,7 @@
 // One program of a history: random calls on a few files of a mount that other programs use at the
 // same time through other mounts; every call and its answer are logged with the time.
 // usage: historian DIRECTORY WORKER SEED CALLS SECONDS FLAGS LOG
+// The program ends when it has made CALLS steps and SECONDS have passed.
 // FLAGS: m = mapped loads and stores too, l = locks too, L = locks alone, a = appends alone,
 // t = every other 7 s only one mount uses names, so that it comes to hold the directories, - = none.
 // The plan depends on SEED, WORKER and FLAGS alone, but for the files that are locked and those turns:
@@ -535,7 +536,7 @@ int main(int argc, char **argv) {
     sigaction(SIGBUS, &action, NULL);
     take_hold();
     int area = 0;
-    for (current = 1; current <= calls && now() < end; current++) {
+    for (current = 1; current <= calls || now() < end; current++) {
         if (below(4) == 0) area = (int)below(areas);
         // Who holds a lock goes on soon: others wait.
         if (locks_alone || closing || (held_file >= 0 && below(2))) area = LOCKS;

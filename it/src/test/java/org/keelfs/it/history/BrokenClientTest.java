@@ -81,7 +81,7 @@ final class BrokenClientTest {
             throws IOException, InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, own)) {
             run.makeObjects(objects);
-            run.start(objects, 2, seed, Long.MAX_VALUE, SECONDS, flags);
+            run.start(objects, 2, seed, SECONDS, flags);
             run.join();
             try {
                 run.assertLinearizable(List.of(), true);

@@ -80,7 +80,7 @@ final class FaultyHistoryTest {
             throws InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
             run.makeObjects(name);
-            run.start(name, PROGRAMS_PER_MOUNT, seed, Long.MAX_VALUE, seconds, flags);
+            run.start(name, PROGRAMS_PER_MOUNT, seed, seconds, flags);
             var faults = new Faults(cluster, MOUNTS, TERM_MS + MARGIN_MS, seed, run);
             faults.untilTheEnd();
             run.join();

@@ -81,8 +81,13 @@ final class HistoryRun implements AutoCloseable {
                 .orThrow();
     }
 
-    /** Starts the programs. */
-    void start(String directory, int perMount, long seed, long calls, long seconds, String flags) {
+    /**
+     * Starts the programs. On a busy machine they go on after the seconds, until the history has
+     * enough calls to mean something.
+     */
+    void start(String directory, int perMount, long seed, long seconds, String flags) {
+        // Only a part of the steps takes locks, and tests count these too.
+        long calls = seconds * (flags.contains("l") ? 6 : 2);
         for (int worker = 1; worker <= mounts * perMount; worker++) {
             int mount = (worker - 1) % mounts + 1;
             Path log = local.resolve("worker" + worker + ".log");
@@ -112,9 +117,15 @@ final class HistoryRun implements AutoCloseable {
         return workers.stream().noneMatch(Process::isAlive);
     }
 
-    /** Waits for this long, or until the first program has ended; whether it has. */
+    /** Waits for this long, or until all programs have ended. Returns whether they have. */
     boolean awaitEnd(Duration time) throws InterruptedException {
-        return workers.getFirst().waitFor(time.toMillis(), TimeUnit.MILLISECONDS);
+        long endNs = System.nanoTime() + time.toNanos();
+        for (Process worker : workers) {
+            if (!worker.waitFor(endNs - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+                return false;
+            }
+        }
+        return true;
     }
 
     /** Waits for the programs; when one stands still, tells what everybody is doing. */

@@ -60,7 +60,7 @@ final class SeveralMountsTest {
             throws InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {
             run.makeObjects(name);
-            run.start(name, PROGRAMS_PER_MOUNT, seed, Long.MAX_VALUE, seconds, flags);
+            run.start(name, PROGRAMS_PER_MOUNT, seed, seconds, flags);
             run.join();
             run.assertLinearizable(List.of(), false);
             List<CallLog> logs = run.logs();
