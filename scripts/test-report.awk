@@ -38,8 +38,9 @@ END {
         failed += failures[class]
         passed += tests[class] - failures[class]
     }
-    if (status != 0 && !failed) {
-        printf "FAILED %s: its JVM has ended with %d\n         log: %s\n", name, status, file
+    if (!classes || (status != 0 && !failed)) {
+        why = classes ? "" : " and reported no test"
+        printf "FAILED %s: its JVM has ended with %d%s\n         log: %s\n", name, status, why, file
         failed = 1
     }
     print passed + 0, failed + 0 >>counts

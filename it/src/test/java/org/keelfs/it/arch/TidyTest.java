@@ -75,6 +75,14 @@ final class TidyTest {
                             "@Disabled|@Enabled(If|On)|\\bassum(e|ing)(True|False|That)\\(",
                             mainOf(),
                             "a test that runs; scripts/test says what a machine lacks"),
+                    new Banned(
+                            "@Tag\\((?!Tags\\.)",
+                            mainOf(),
+                            "a constant of Tags, which scripts/test finds"),
+                    new Banned(
+                            "@Tag\\(",
+                            Pattern.compile("^it/.*Test\\.java:").asPredicate(),
+                            "a test class of the module it, where scripts/test looks for tags"),
                     new Banned("import org\\.junit\\.Test;", mainOf(), "JUnit Jupiter"));
 
     private static final Pattern UNFINISHED =
