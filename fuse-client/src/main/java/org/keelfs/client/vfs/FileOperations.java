@@ -236,7 +236,17 @@ final class FileOperations {
                 // The answer must wait until the kernel has dropped its old size.
                 call.beforeWait();
             }
-            writeLocked(call, state, at, write.source(), write.killSuidGid());
+            ByteBuffer source = write.source();
+            if (write.fromPageCache()) {
+                // A store into a mapped page never extends the file (mmap(2)). The kernel's size
+                // may be from before another mount's truncation.
+                int inside = Math.clamp(state.owned().size() - at, 0, source.remaining());
+                if (inside == 0) {
+                    return at;
+                }
+                source = source.slice(source.position(), inside);
+            }
+            writeLocked(call, state, at, source, write.killSuidGid());
             return at;
         }
     }

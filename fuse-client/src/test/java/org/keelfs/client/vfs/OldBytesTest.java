@@ -71,6 +71,20 @@ class OldBytesTest {
         }
     }
 
+    /** The kernel has the size from before another mount's truncation, and sends whole pages. */
+    @Test
+    void ofAMappedPageAreNeverWritten() {
+        try (var mount = new OneMount(new OneMountServer(), OneMount.answering(this::answer))) {
+            InodeId file = make(mount.vfs);
+            write(mount.vfs, file, 0, 100);
+            for (long at : List.of(0, 4096)) {
+                var page = ByteBuffer.allocate(4096);
+                assertEquals(4096, mount.vfs.write(CALL, file, 0, at, page, 0, false, true));
+                assertEquals(100, mount.vfs.getAttributes(CALL, file).attributes().size());
+            }
+        }
+    }
+
     @Test
     void ofAWriteBackBesideATruncation() {
         try (var mount = new OneMount(new OneMountServer(), OneMount.answering(this::answer))) {
