@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 120, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.ALONE)
 final class RoundTripsTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 
@@ -102,9 +104,12 @@ final class RoundTripsTest {
     void accessTimesRecallNoLease() {
         String make = "mkdir seen; for i in {1..%d}; do echo hello > seen/$i; done";
         cluster.shell(make.formatted(FILES), SHELL).orThrow();
-        cluster.shell("cat '%s'/seen/* > /dev/null".formatted(cluster.mount(2)), SHELL).orThrow();
+        // stat(2) moves the leases and changes no access time. After a read, the access times may
+        // be at the server before the counters are taken.
+        cluster.shell("stat '%s'/seen/* > /dev/null".formatted(cluster.mount(2)), SHELL).orThrow();
         double recalls = sum("keelfs_metadata_recalls_total", "metadata1");
         double commands = sum("keelfs_metadata_commands_total", "metadata1");
+        cluster.shell("cat '%s'/seen/* > /dev/null".formatted(cluster.mount(2)), SHELL).orThrow();
         Cluster.await(
                 SHELL,
                 "access times",

@@ -2,7 +2,10 @@ package org.keelfs.it.cluster;
 
 /** The JUnit tags that {@code scripts/test} knows (docs/TESTING.md). */
 public final class Tags {
-    /** A test of the quick tier that measures time. No other test runs beside it. */
+    /**
+     * A test of the quick tier that measures time, or counts what timers batch. No other test runs
+     * beside it.
+     */
     public static final String ALONE = "alone";
 
     /** The part of {@code --all} for the Debian package and the training of the JVMs. */

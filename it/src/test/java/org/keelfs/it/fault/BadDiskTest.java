@@ -10,6 +10,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -18,10 +19,12 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 
 /** Disks that change bytes, and disks that return errors. No client helps with the repair. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class BadDiskTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final int SECTOR_BYTES = 4096;

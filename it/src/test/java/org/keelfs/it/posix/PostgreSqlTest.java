@@ -2,9 +2,12 @@ package org.keelfs.it.posix;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Tags;
 
 /** A database server has its data on the mount, is killed under load, and has lost nothing. */
+@Tag(Tags.WORKLOADS)
 class PostgreSqlTest extends MountTest {
     /**
      * As root the server runs as another user, as it refuses root. It talks over a socket of the
