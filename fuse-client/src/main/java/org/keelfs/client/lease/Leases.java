@@ -3,6 +3,7 @@ package org.keelfs.client.lease;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -141,18 +142,22 @@ public final class Leases {
     /**
      * Uses a lease, and gets it from the server when needed. Waits. ESTALE: the inode is gone.
      *
+     * @param needed may grow during the wait; a grant of less is then not taken. Must not wait.
      * @param learn caches what comes with a new grant, before any user sees it. Runs on the event
      *     loop.
      */
     public LeaseUse use(
-            InodeId inode, LeaseMode needed, boolean kernelIo, Consumer<AcquireLeaseReply> learn) {
+            InodeId inode,
+            Supplier<LeaseMode> needed,
+            boolean kernelIo,
+            Consumer<AcquireLeaseReply> learn) {
         long deadlineNs = System.nanoTime() + operationTimeoutMs * 1_000_000;
         while (true) {
             LeaseEntry entry;
             try (LeaseEntry locked = entries.locked(inode)) {
                 entry = locked;
                 boolean inTime = isInTime();
-                LeaseUse held = inTime ? entry.tryUse(needed, kernelIo) : null;
+                LeaseUse held = inTime ? entry.tryUse(needed.get(), kernelIo) : null;
                 if (held != null) {
                     return held;
                 }
@@ -172,11 +177,11 @@ public final class Leases {
         }
     }
 
-    /** Asks the server. Null: the lease was recalled at once, and the caller tries again. */
+    /** Asks the server. Null: the grant is recalled or too weak, and the caller tries again. */
     private @Nullable LeaseUse acquire(
             InodeId inode,
             LeaseEntry entry,
-            LeaseMode needed,
+            Supplier<LeaseMode> needed,
             long deadlineNs,
             Consumer<AcquireLeaseReply> learn) {
         try (var use = new AwaitedUse()) {
@@ -190,15 +195,10 @@ public final class Leases {
                                     AcquireLeaseRequest.newBuilder()
                                             .setSession(id)
                                             .setInode(inode.value())
-                                            .setMode(WireModes.toWire(needed))
+                                            .setMode(WireModes.toWire(needed.get()))
                                             .build(),
                             AcquireLeaseReply.parser(),
-                            reply ->
-                                    onGrant(
-                                            reply.getLease(),
-                                            () -> learn.accept(reply),
-                                            needed,
-                                            use));
+                            reply -> onAcquired(reply, needed.get(), learn, use));
             if (answer.getErrno() != 0) {
                 throw new FsException(Errno.of(answer.getErrno()), inode + ": no lease");
             }
@@ -208,6 +208,16 @@ public final class Leases {
                 entry.acquiring = false;
                 entry.changed.signalAll();
             }
+        }
+    }
+
+    private void onAcquired(
+            AcquireLeaseReply reply,
+            LeaseMode needed,
+            Consumer<AcquireLeaseReply> learn,
+            AwaitedUse use) {
+        if (WireModes.fromWire(reply.getLease().getMode()).covers(needed)) {
+            onGrant(reply.getLease(), () -> learn.accept(reply), needed, use);
         }
     }
 

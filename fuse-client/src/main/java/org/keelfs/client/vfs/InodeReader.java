@@ -58,22 +58,27 @@ final class InodeReader {
 
     /** Uses a lease with at least this mode. */
     LeaseUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
-        FileState state = states.ifPresent(inode);
-        boolean writers = state != null && state.handles.isOpenForWriting();
-        // While a file is open for writing, its pages are filled only under WRITE (DESIGN,
-        // "Leases").
-        LeaseMode mode = writers ? LeaseMode.WRITE : least;
-        LeaseUse use = leases.tryUse(inode, mode, kernelIo);
+        LeaseUse use = leases.tryUse(inode, needed(inode, least), kernelIo);
         if (use != null) {
             return use;
         }
         call.beforeWait();
-        return use(inode, mode, kernelIo);
+        return use(inode, least, kernelIo);
     }
 
     /** Uses a lease, and gets it from the server when needed. Waits. */
-    LeaseUse use(InodeId inode, LeaseMode needed, boolean kernelIo) {
-        return leases.use(inode, needed, kernelIo, this::onAcquired);
+    LeaseUse use(InodeId inode, LeaseMode least, boolean kernelIo) {
+        return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);
+    }
+
+    /**
+     * A file that is open for writing is used under WRITE only (DESIGN, "Leases"). Under READ a
+     * page fault would wait for WRITE with its page locked, and the recall would wait for this
+     * page.
+     */
+    private LeaseMode needed(InodeId inode, LeaseMode least) {
+        FileState state = states.ifPresent(inode);
+        return state != null && state.handles.isOpenForWriting() ? LeaseMode.WRITE : least;
     }
 
     /**
