@@ -16,6 +16,8 @@ import org.keelfs.model.SessionId;
  * driver.
  */
 public final class LeaseTable {
+    private static final String UNRETURNED = "it did not return leases or locks";
+
     /** A session that renews may reclaim for this many times {@link LeaseTableConfig#silenceNs}. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
@@ -180,7 +182,8 @@ public final class LeaseTable {
     public void onEvict(SessionId session, String why, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
         if (s != null && !s.evicting) {
-            evict(s, why, out);
+            // A condemned mount opens its next session without having started again.
+            evict(s, s.condemned ? UNRETURNED : why, out);
             queues.settle(nowNs, out);
         }
     }
@@ -365,7 +368,7 @@ public final class LeaseTable {
                 continue;
             }
             if (nowNs >= s.silenceDeadlineNs(config)) {
-                evict(s, s.condemned ? "it did not return leases or locks" : "it is silent", out);
+                evict(s, s.condemned ? UNRETURNED : "it is silent", out);
             } else if (nowNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
                 // until the last one ends.
