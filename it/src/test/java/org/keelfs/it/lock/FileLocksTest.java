@@ -256,11 +256,14 @@ final class FileLocksTest {
     void localWaitsOfFlockGoOnAtTheServer() {
         Locker c = locker(1);
         a.does("flock 0 ex");
-        c.waits("flock 0 ex");
+        // Both waits are for a shared lock, because flock(2) promises no order among them.
+        c.waits("flock 0 sh");
         assertEquals("EAGAIN", b.ask("flock 0 sh nb"));
         b.waits("flock 0 sh");
         a.does("flock 0 un");
         got(c);
+        got(b);
+        b.waits("flock 0 ex");
         c.does("flock 0 un");
         got(b);
     }
