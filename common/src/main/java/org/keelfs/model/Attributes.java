@@ -52,6 +52,26 @@ public record Attributes(
         return withOwnership(newMode, newUid, newGid, linkCount, flags);
     }
 
+    /** The same attributes under another inode number. */
+    public Attributes withInode(InodeId number) {
+        return new Attributes(
+                number,
+                type,
+                mode,
+                uid,
+                gid,
+                linkCount,
+                rdev,
+                size,
+                allocatedSectors,
+                atimeNs,
+                mtimeNs,
+                ctimeNs,
+                btimeNs,
+                flags,
+                version);
+    }
+
     public Attributes withLinkCount(int count) {
         return withOwnership(mode, uid, gid, count, flags);
     }

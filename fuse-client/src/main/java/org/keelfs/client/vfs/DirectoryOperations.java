@@ -54,6 +54,7 @@ final class DirectoryOperations {
     private final NamespaceClient namespace;
     private final Handles handles;
     private final KernelNames kernelNames;
+    private final MovedFiles moved;
     private final InodeReader reader;
 
     DirectoryOperations(
@@ -63,6 +64,7 @@ final class DirectoryOperations {
             NamespaceClient namespace,
             Handles handles,
             KernelNames kernelNames,
+            MovedFiles moved,
             InodeReader reader) {
         this.leases = leases;
         this.cache = cache;
@@ -70,6 +72,7 @@ final class DirectoryOperations {
         this.namespace = namespace;
         this.handles = handles;
         this.kernelNames = kernelNames;
+        this.moved = moved;
         this.reader = reader;
     }
 
@@ -182,6 +185,7 @@ final class DirectoryOperations {
             return null;
         }
         Attributes attributes = reader.overlay(inode.attributes());
+        moved.onTold(attributes.inode(), directory, listed.name());
         long nameValidNs = kernelNames.tell(directory, listed.name());
         return new Entry(attributes, nameValidNs, reader.validNs(attributes));
     }

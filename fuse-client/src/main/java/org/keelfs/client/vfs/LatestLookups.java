@@ -28,6 +28,12 @@ final class LatestLookups {
         found.set(place(call), inode.value());
     }
 
+    /** Whether the caller's last lookup has found this inode. */
+    boolean isLatest(Call call, InodeId inode) {
+        long last = found.get(place(call));
+        return last == inode.value() || last == ~inode.value();
+    }
+
     private static int place(Call call) {
         return call.pid() & (PLACES - 1);
     }

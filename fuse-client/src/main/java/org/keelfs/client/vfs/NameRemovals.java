@@ -247,11 +247,23 @@ final class NameRemovals {
         NamespaceOperations.checkLength(newName);
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
+        var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
+        rename(call, command, source, victim);
+        names.onRenamed(source.inode(), newParent, newName);
+        if (victim != null && (flags & RenameCommand.EXCHANGE) != 0) {
+            names.onRenamed(victim.inode(), oldParent, oldName);
+        }
+    }
+
+    private void rename(
+            Call call, RenameCommand command, Attributes source, @Nullable Attributes victim) {
+        InodeId oldParent = command.oldParent();
+        InodeId newParent = command.newParent();
+        int flags = command.flags();
         boolean whitesOut = (flags & RenameCommand.WHITEOUT) != 0;
         boolean plain = (flags & ~RenameCommand.WHITEOUT) == 0;
         boolean overwrites = victim != null && plain && source.isRegular();
         boolean replaces = (flags & RenameCommand.EXCHANGE) == 0;
-        var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
         IssuedCommand rename = writer.issue(call.caller(), command);
         boolean same = victim != null && victim.inode().equals(source.inode());
         Ahead ahead = overwrites && !same ? queueSize(call, source.inode()) : Ahead.NOTHING;

@@ -43,6 +43,7 @@ final class NamespaceOperations {
     private final FileStates states;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
+    private final MovedFiles moved;
     private final InodeReader reader;
     private final FilesAhead ahead;
     private final OpenOperations files;
@@ -55,6 +56,7 @@ final class NamespaceOperations {
             FileStates states,
             NamespaceClient namespace,
             KernelNames kernelNames,
+            MovedFiles moved,
             InodeReader reader,
             FilesAhead ahead,
             OpenOperations files,
@@ -65,6 +67,7 @@ final class NamespaceOperations {
         this.states = states;
         this.namespace = namespace;
         this.kernelNames = kernelNames;
+        this.moved = moved;
         this.reader = reader;
         this.ahead = ahead;
         this.files = files;
@@ -87,7 +90,21 @@ final class NamespaceOperations {
         }
         adoption.beforeLook(call, parent);
         ahead.beforeLookup(call, parent, name);
-        return entry(parent, name, find(call, parent, name));
+        Attributes found = find(call, parent, name);
+        MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
+        boolean mayHaveMoved = other != null && !isKnownPresent(other);
+        Entry alias = mayHaveMoved ? moved.answerInRename(call, found, parent, name) : null;
+        return alias != null ? alias : entry(parent, name, found);
+    }
+
+    private boolean isKnownPresent(MovedFiles.ToldName link) {
+        Child child = cachedChild(link.parent(), link.name());
+        return child != null && child.inode().equals(link.inode());
+    }
+
+    /** A rename of this mount has given the inode this name, in the kernel too. */
+    void onRenamed(InodeId inode, InodeId parent, Name name) {
+        moved.onTold(inode, parent, name);
     }
 
     /** The inode that has this name, or ENOENT. */
@@ -173,6 +190,7 @@ final class NamespaceOperations {
     }
 
     private Entry entry(InodeId parent, Name name, Attributes attributes) {
+        moved.onTold(attributes.inode(), parent, name);
         long nameValidNs = kernelNames.tell(parent, name);
         return new Entry(attributes, nameValidNs, reader.validNs(attributes));
     }

@@ -42,6 +42,7 @@ public final class Vfs implements FileSystem {
     private final Handles handles = new Handles();
     private final KernelNames kernelNames;
     private final LatestLookups latestLookups = new LatestLookups();
+    private final MovedFiles moved;
     private final KernelCache kernel;
     private final InodeId root;
     private final InodeReader reader;
@@ -86,6 +87,7 @@ public final class Vfs implements FileSystem {
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
+        this.moved = new MovedFiles(latestLookups, kernel);
         this.states = new FileStates(leases.operationTimeoutMs());
         this.leases = leases;
         this.writer = writer;
@@ -101,7 +103,8 @@ public final class Vfs implements FileSystem {
                         leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
         this.directories =
-                new DirectoryOperations(leases, cache, states, meta, handles, kernelNames, reader);
+                new DirectoryOperations(
+                        leases, cache, states, meta, handles, kernelNames, moved, reader);
         this.kept = new KeptFiles(states, pins);
         this.ahead =
                 new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
@@ -155,7 +158,17 @@ public final class Vfs implements FileSystem {
 
     private NamespaceOperations newNamespaceOperations(NamespaceClient meta) {
         return new NamespaceOperations(
-                leases, writer, cache, states, meta, kernelNames, reader, ahead, opens, adoption);
+                leases,
+                writer,
+                cache,
+                states,
+                meta,
+                kernelNames,
+                moved,
+                reader,
+                ahead,
+                opens,
+                adoption);
     }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
@@ -213,29 +226,12 @@ public final class Vfs implements FileSystem {
     // ---- numbers ----
 
     private InodeId in(InodeId nodeid) {
-        return nodeid.equals(InodeId.ROOT) ? root : nodeid;
+        return nodeid.equals(InodeId.ROOT) ? root : MovedFiles.withoutAlias(nodeid);
     }
 
     private Attributes out(Attributes a) {
-        if (!a.inode().equals(root) || root.equals(InodeId.ROOT)) {
-            return a;
-        }
-        return new Attributes(
-                InodeId.ROOT,
-                a.type(),
-                a.mode(),
-                a.uid(),
-                a.gid(),
-                a.linkCount(),
-                a.rdev(),
-                a.size(),
-                a.allocatedSectors(),
-                a.atimeNs(),
-                a.mtimeNs(),
-                a.ctimeNs(),
-                a.btimeNs(),
-                a.flags(),
-                a.version());
+        boolean keepsNumber = !a.inode().equals(root) || root.equals(InodeId.ROOT);
+        return keepsNumber ? a : a.withInode(InodeId.ROOT);
     }
 
     private Entry out(Entry entry) {

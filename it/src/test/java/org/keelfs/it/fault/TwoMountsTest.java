@@ -1,18 +1,22 @@
 package org.keelfs.it.fault;
 
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -20,6 +24,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
@@ -33,6 +39,7 @@ import org.keelfs.it.cluster.Shell;
 final class TwoMountsTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final long NAMES_S = 5;
+    private static final int CLAIMS = Integer.getInteger("keelfs.claims", 120);
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
@@ -352,6 +359,46 @@ final class TwoMountsTest {
                 there.remove(name);
             }
             look(roots, there, name, other);
+        }
+    }
+
+    /** Workers on two hosts claim each job by a rename, as in a spool directory. */
+    @ParameterizedTest
+    @CsvSource({
+        "file, todo, running",
+        "file, both, both",
+        "directory, todo, running",
+        "directory, both, both"
+    })
+    void oneOfTwoEqualRenamesFails(String type, String from, String to) throws Exception {
+        String spool = "spool-" + type + "-" + from;
+        Path todo = Files.createDirectories(Path.of(a, spool, from));
+        Files.createDirectories(Path.of(a, spool, to));
+        for (int job = 0; job < CLAIMS; job++) {
+            Path made = todo.resolve("job" + job);
+            var _ = type.equals("file") ? Files.createFile(made) : Files.createDirectory(made);
+        }
+        var random = new Random(1);
+        try (var workers = Executors.newFixedThreadPool(2)) {
+            for (int job = 0; job < CLAIMS; job++) {
+                Path old = Path.of(spool, from, "job" + job);
+                Path claimed = Path.of(spool, to, "claimed" + job);
+                var first = workers.submit(() -> claims(Path.of(a), old, claimed, random));
+                var second = workers.submit(() -> claims(Path.of(b), old, claimed, random));
+                assertEquals(1, first.get() + second.get(), "successful renames of " + old);
+            }
+        }
+    }
+
+    /** Returns 1 when the rename succeeds, else 0. */
+    private static int claims(Path mount, Path old, Path claimed, Random random)
+            throws IOException {
+        LockSupport.parkNanos(random.nextLong(3_000_000));
+        try {
+            Files.move(mount.resolve(old), mount.resolve(claimed), ATOMIC_MOVE);
+            return 1;
+        } catch (NoSuchFileException _) {
+            return 0;
         }
     }
 
