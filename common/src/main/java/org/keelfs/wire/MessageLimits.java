@@ -128,5 +128,8 @@ public final class MessageLimits {
     /** Bytes of a packed diagnosis. A thousand threads and a long log have 300 kB. */
     public static final int DIAGNOSIS_BYTES_MAX = 3 << 20;
 
+    /** Bytes of a mount's identity. The server keeps it for each session. */
+    public static final int MOUNT_ID_BYTES_MAX = 16;
+
     private MessageLimits() {}
 }

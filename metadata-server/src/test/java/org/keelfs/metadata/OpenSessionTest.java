@@ -1,0 +1,37 @@
+package org.keelfs.metadata;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+
+import com.google.protobuf.ByteString;
+import java.nio.file.Path;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.base.Errno;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
+
+/** The server keeps the identity of each mount in memory, also after a restart. */
+@Timeout(60)
+class OpenSessionTest {
+    @TempDir Path directory;
+
+    @ParameterizedTest
+    @ValueSource(ints = {17, 1_000_000})
+    void aLongMountIdentityIsRefused(int bytes) throws Exception {
+        try (var server = new TestServer(directory)) {
+            TestServer.Mount mount = server.mount("a");
+            var request =
+                    OpenSessionRequest.newBuilder()
+                            .setVolume(mount.open().getVolume().getName())
+                            .setMountId(ByteString.copyFrom(new byte[bytes]));
+            OpenSessionReply refused =
+                    mount.ask(RpcMethod.OPEN_SESSION, request.build(), OpenSessionReply.parser());
+            assertEquals(Errno.EINVAL.number(), refused.getErrno());
+            assertNotEquals("", refused.getMessage());
+        }
+    }
+}
