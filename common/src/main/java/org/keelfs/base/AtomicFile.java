@@ -1,6 +1,7 @@
 package org.keelfs.base;
 
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -12,7 +13,7 @@ public final class AtomicFile {
     private AtomicFile() {}
 
     /**
-     * Writes a file beside the old one, and renames it.
+     * Writes a file beside the old one, and renames it. Content and name are durable on return.
      *
      * @param permissions as ls(1) shows them, for example {@code rw-------}
      */
@@ -22,7 +23,15 @@ public final class AtomicFile {
         Files.createFile(
                 beside,
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
-        Files.write(beside, content, StandardOpenOption.SYNC);
+        Files.write(beside, content);
+        fsync(beside);
         Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        fsync(file.toAbsolutePath().resolveSibling(""));
+    }
+
+    private static void fsync(Path path) throws IOException {
+        try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
+            channel.force(true);
+        }
     }
 }

@@ -81,6 +81,8 @@ final class GetCommand implements Callable<Integer> {
                             Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
                             permissions(session.files().attributes(name).mode()))) {
                 copy(session, out);
+                // Otherwise a power cut could leave neither the old file nor the new one.
+                out.force(true);
             }
             Files.move(beside, to, StandardCopyOption.REPLACE_EXISTING);
         } finally {

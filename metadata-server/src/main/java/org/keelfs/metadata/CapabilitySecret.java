@@ -1,15 +1,10 @@
 package org.keelfs.metadata;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
-import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
-import java.util.Set;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.security.capability.CapabilityKeys;
 
 /**
@@ -30,24 +25,7 @@ final class CapabilitySecret {
         if (!Files.exists(file)) {
             byte[] secret = new byte[CapabilityKeys.KEY_BYTES];
             new SecureRandom().nextBytes(secret);
-            Path fresh = directory.resolve(FILE + ".new");
-            Files.deleteIfExists(fresh);
-            try (FileChannel out =
-                    FileChannel.open(
-                            fresh,
-                            Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
-                            PosixFilePermissions.asFileAttribute(
-                                    PosixFilePermissions.fromString("rw-------")))) {
-                ByteBuffer bytes = ByteBuffer.wrap(secret);
-                while (bytes.hasRemaining()) {
-                    out.write(bytes);
-                }
-                out.force(true);
-            }
-            Files.move(fresh, file, StandardCopyOption.ATOMIC_MOVE);
-            try (FileChannel dir = FileChannel.open(directory, StandardOpenOption.READ)) {
-                dir.force(true);
-            }
+            AtomicFile.write(file, secret, "rw-------");
         }
         byte[] secret = Files.readAllBytes(file);
         if (secret.length != CapabilityKeys.KEY_BYTES) {

@@ -4,22 +4,24 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.wire.MessageLimits;
 
 /**
  * The stable identity of a mount, with a lock. The holder of the lock knows that an earlier process
  * has ended, and may have its session evicted at once (DESIGN, "Leases").
  */
 final class MountIdentity implements AutoCloseable {
-    private static final int ID_BYTES = 16;
+    private static final int ID_BYTES = MessageLimits.MOUNT_ID_BYTES_MAX;
 
     private final FileChannel channel;
     private final Path file;
@@ -69,13 +71,10 @@ final class MountIdentity implements AutoCloseable {
     private static byte[] make(Path file) throws IOException {
         byte[] id = new byte[ID_BYTES];
         new SecureRandom().nextBytes(id);
-        Path temporary = file.resolveSibling(file.getFileName() + ".new");
-        Files.writeString(temporary, HexFormat.of().formatHex(id));
-        Files.move(
-                temporary,
+        AtomicFile.write(
                 file,
-                StandardCopyOption.ATOMIC_MOVE,
-                StandardCopyOption.REPLACE_EXISTING);
+                HexFormat.of().formatHex(id).getBytes(StandardCharsets.US_ASCII),
+                "rw-------");
         return id;
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.monitor;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
@@ -80,7 +82,8 @@ final class DashboardLogins {
     String secretIn(Path file) throws IOException {
         // A full disk leaves an empty file. An empty secret would let everybody in.
         if (!Files.exists(file) || Files.size(file) == 0) {
-            Files.writeString(file, secret() + "\n");
+            AtomicFile.write(
+                    file, (secret() + "\n").getBytes(StandardCharsets.US_ASCII), "rw-------");
         }
         return Files.readString(file).strip();
     }
@@ -88,7 +91,6 @@ final class DashboardLogins {
     /** Compares secrets in a time that says nothing about them. */
     static boolean equal(String one, String other) {
         return MessageDigest.isEqual(
-                one.getBytes(java.nio.charset.StandardCharsets.UTF_8),
-                other.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+                one.getBytes(StandardCharsets.UTF_8), other.getBytes(StandardCharsets.UTF_8));
     }
 }
