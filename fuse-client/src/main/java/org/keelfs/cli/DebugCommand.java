@@ -3,14 +3,17 @@ package org.keelfs.cli;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.LocalDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
@@ -65,7 +68,16 @@ final class DebugCommand {
                             : file;
             try (var server = admin.connect()) {
                 StatusReply status = server.status();
-                OutputStream out = Files.newOutputStream(to, StandardOpenOption.CREATE_NEW);
+                // The logs name the files and processes of all users.
+                var ownerOnly = PosixFilePermissions.fromString("rw-------");
+                OutputStream out =
+                        Channels.newOutputStream(
+                                Files.newByteChannel(
+                                        to,
+                                        Set.of(
+                                                StandardOpenOption.CREATE_NEW,
+                                                StandardOpenOption.WRITE),
+                                        PosixFilePermissions.asFileAttribute(ownerOnly)));
                 // Also after Ctrl-C, and when the last bytes find a full disk.
                 var abandon = new Thread(() -> to.toFile().delete());
                 Runtime.getRuntime().addShutdownHook(abandon);

@@ -5,10 +5,12 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -218,6 +220,8 @@ final class DashboardTest {
         Path file = directory.resolve("bundle.zip");
         cluster.admin("debug", "collect", file.toString()).orThrow();
         long size = Files.size(file);
+        assertEquals(
+                "rw-------", PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
         assertEquals(6, cluster.admin("debug", "collect", file.toString()).exitCode());
         assertEquals(size, Files.size(file), "a file that exists stays");
         var texts = new TreeMap<String, String>();
@@ -239,6 +243,21 @@ final class DashboardTest {
         Path secrets = cluster.directory().resolve("secret/volume.pass");
         String password = Files.readString(secrets).strip();
         texts.forEach((name, text) -> assertFalse(text.contains(password), name));
+    }
+
+    /** The server keeps the headers of each connection in memory, before any login. */
+    @Test
+    void longHeadersEndTheConnection() {
+        String script =
+                """
+                ask() {
+                    printf 'GET / HTTP/1.1\\r\\nConnection: close\\r\\nX: %0*d\\r\\n\\r\\n' "$1" 0 |
+                        openssl s_client -quiet -connect 127.0.0.1:PORT 2>/dev/null | grep -c '^HTTP/1.1 401' || true
+                }
+                ask 8000; ask 20000
+                """
+                        .replace("PORT", Integer.toString(URI.create(link()).getPort()));
+        assertEquals("1\n0\n", cluster.shell(script, Duration.ofSeconds(60)).orThrow());
     }
 
     @Test
