@@ -123,7 +123,7 @@ public final class MountInspector implements Inspector {
 
     /**
      * Waits for the metadata server, for one second at most. Users other than root hear of their
-     * own operations only.
+     * own operations and living processes only.
      */
     @Override
     public byte[] answer(Name question, int uid, int thread) {
@@ -134,7 +134,7 @@ public final class MountInspector implements Inspector {
                                         .filter(each -> each.thread() != thread)
                                         .filter(each -> uid == 0 || each.uid() == uid)
                                         .toList())
-                        : processes();
+                        : processes(uid);
         try {
             return json.writeValueAsBytes(answer);
         } catch (JsonProcessingException e) {
@@ -169,9 +169,10 @@ public final class MountInspector implements Inspector {
         return text.length() <= TEXT_MAX ? text : "..." + text.substring(text.length() - TEXT_MAX);
     }
 
-    private List<ProcessActivity> processes() {
+    private List<ProcessActivity> processes(int uid) {
         var byProcess = new TreeMap<Integer, ProcessActivity>();
         activity.threads()
+                .filter(thread -> uid == 0 || Processes.belongsTo(thread.thread(), uid))
                 .sorted(Comparator.comparingLong(Done::operations).reversed())
                 .limit(10L * ANSWERS_MAX)
                 .forEach(

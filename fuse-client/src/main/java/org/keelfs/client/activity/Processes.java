@@ -39,6 +39,16 @@ public final class Processes {
         }
     }
 
+    /** Whether this is the real user ID of a thread. False when the thread has ended. */
+    static boolean belongsTo(int thread, int uid) {
+        try {
+            String real = status(thread).getOrDefault("Uid", "").split("\\s", 2)[0];
+            return real.equals(Integer.toUnsignedString(uid));
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
     /** Whether a thread has ended or is being killed. True when this cannot be known. */
     public static boolean isBeingKilled(int thread) {
         try {

@@ -1,6 +1,7 @@
 package org.keelfs.it.fault;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -192,6 +193,20 @@ final class ExplainedWaitsTest {
                 List.of(new ObjectMapper().readValue(answer, ProcessActivity[].class));
         assertEquals(1, uses.stream().filter(use -> use.pid() == 0).count(), uses::toString);
         cluster.keelfs("top", cluster.mount(1).toString()).orThrow();
+    }
+
+    @Test
+    void aUserSeesOnlyTheirOwnProcesses() {
+        String script =
+                """
+                date > by-root
+                setpriv --reuid=65534 --regid=65534 --clear-groups bash -c \\
+                    'read -r < by-root; getfattr --only-values -n system.keelfs.processes .; echo "own $$"'
+                echo "other $$"
+                """;
+        String[] seen = cluster.shell(script, SHELL).orThrow().split("own |\nother |\n");
+        assertTrue(seen[0].contains("\"pid\":" + seen[1] + ","), seen[0]);
+        assertFalse(seen[0].contains("\"pid\":" + seen[2] + ","), seen[0]);
     }
 
     /** Nothing hangs when the disks are full: the program gets an error. */
