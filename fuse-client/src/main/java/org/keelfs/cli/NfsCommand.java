@@ -60,10 +60,7 @@ final class NfsCommand {
                         ExitCode.FAILURE,
                         "no NFS server here: apt-get install nfs-ganesha nfs-ganesha-vfs");
             }
-            List<NfsExport> exports = new ArrayList<>(NfsExport.all());
-            exports.removeIf(export -> export.mount().equals(mount));
-            exports.add(new NfsExport(mount, network, readOnly));
-            NfsExport.apply(exports);
+            NfsExport.apply(NfsExport.with(NfsExport.all(), mount, network, readOnly));
             return ExitCode.OK;
         }
     }

@@ -1,18 +1,23 @@
 package org.keelfs.cli;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.stream.Collectors;
+import org.keelfs.base.AtomicFile;
 
 /**
  * A mount that other machines use over NFS.
  *
+ * @param id part of each file handle that clients hold; 1 to 65,535
  * @param mount of Keelfs
  * @param network that may use it, as CIDR
  * @param readOnly nothing can be changed there
  */
-record NfsExport(Path mount, String network, boolean readOnly) {
+record NfsExport(int id, Path mount, String network, boolean readOnly) {
     private static final Path DIRECTORY = Path.of("/etc/keelfs");
 
     /** The list of exports. The configuration of the server is made from it. */
@@ -20,6 +25,7 @@ record NfsExport(Path mount, String network, boolean readOnly) {
 
     private static final Path SERVER = DIRECTORY.resolve("nfs.conf");
     private static final Path UNITS = Path.of("/etc/systemd/system");
+    private static final int ID_MAX = 65_535;
     private static final String UNIT = "keelfs-nfs.service";
 
     /**
@@ -52,9 +58,29 @@ record NfsExport(Path mount, String network, boolean readOnly) {
 
     /** All exports of this machine. */
     static List<NfsExport> all() throws IOException {
-        return Files.exists(LIST)
-                ? Files.readAllLines(LIST).stream().map(NfsExport::parse).toList()
-                : List.of();
+        return Files.exists(LIST) ? decode(Files.readString(LIST)) : List.of();
+    }
+
+    /**
+     * The exports with this one added or changed. An export keeps its ID. A new ID comes from the
+     * path, so handles of a removed export are unlikely to lead into another one.
+     */
+    static List<NfsExport> with(
+            List<NfsExport> exports, Path mount, String network, boolean readOnly) {
+        var byId = new LinkedHashMap<Integer, NfsExport>();
+        exports.forEach(export -> byId.put(export.id, export));
+        int id = 1 + Math.floorMod(mount.toString().hashCode(), ID_MAX);
+        while (byId.containsKey(id)) {
+            id = 1 + id % ID_MAX;
+        }
+        id =
+                exports.stream()
+                        .filter(e -> e.mount.equals(mount))
+                        .mapToInt(NfsExport::id)
+                        .findAny()
+                        .orElse(id);
+        byId.put(id, new NfsExport(id, mount, network, readOnly));
+        return List.copyOf(byId.values());
     }
 
     /** The network, {@code rw} or {@code ro}, and the mount. */
@@ -62,13 +88,35 @@ record NfsExport(Path mount, String network, boolean readOnly) {
         return network + (readOnly ? " ro " : " rw ") + mount;
     }
 
-    private static NfsExport parse(String line) {
-        String[] words = line.split(" ", 3);
-        return new NfsExport(Path.of(words[2]), words[0], words[1].equals("ro"));
+    /** The text of the list's file. */
+    static String encode(List<NfsExport> exports) {
+        return exports.stream()
+                .map(e -> e.id + " " + e.line() + "\n")
+                .collect(Collectors.joining());
     }
 
-    private String configuration(int number) {
-        return EXPORT.formatted(number, mount, mount, network, readOnly ? "RO" : "RW");
+    static List<NfsExport> decode(String text) {
+        return text.lines().map(NfsExport::parse).toList();
+    }
+
+    private static NfsExport parse(String line) {
+        if (!line.matches("[0-9]{1,5} \\S+ r[ow] /.*")) {
+            throw new CliException(
+                    ExitCode.FAILURE, LIST + " has another format: remove it, and export again");
+        }
+        String[] words = line.split(" ", 4);
+        return new NfsExport(
+                Integer.parseInt(words[0]), Path.of(words[3]), words[1], words[2].equals("ro"));
+    }
+
+    /** The configuration of the NFS server. */
+    static String configuration(List<NfsExport> exports) {
+        var text = new StringBuilder(HEAD);
+        for (NfsExport e : exports) {
+            text.append(
+                    EXPORT.formatted(e.id, e.mount, e.mount, e.network, e.readOnly ? "RO" : "RW"));
+        }
+        return text.toString();
     }
 
     /** Records the exports, and starts the NFS server with them. */
@@ -77,12 +125,9 @@ record NfsExport(Path mount, String network, boolean readOnly) {
         for (NfsExport old : all()) {
             Files.deleteIfExists(dropIn(old.mount));
         }
-        Files.write(LIST, exports.stream().map(NfsExport::line).toList());
-        var text = new StringBuilder(HEAD);
-        for (int i = 0; i < exports.size(); i++) {
-            text.append(exports.get(i).configuration(i + 1));
-        }
-        Files.writeString(SERVER, text);
+        AtomicFile.write(LIST, encode(exports).getBytes(StandardCharsets.UTF_8), "rw-r--r--");
+        AtomicFile.write(
+                SERVER, configuration(exports).getBytes(StandardCharsets.UTF_8), "rw-r--r--");
         if (!Files.isDirectory(Path.of("/run/systemd/system"))) {
             System.err.println("start the NFS server with: ganesha.nfsd -F -L STDERR -f " + SERVER);
             return;
