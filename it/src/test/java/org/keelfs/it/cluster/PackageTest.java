@@ -48,6 +48,10 @@ final class PackageTest {
             mount -a
             mount -a
             test "$(findmnt -n -o FSTYPE /data | sort -u)" = fuse.keelfs
+            mount -o remount,ro /data
+            if touch /data/read-only; then exit 1; fi
+            mount -o remount,rw /data
+            touch /data/writable
             keelfs nfs export /data --to 127.0.0.0/8
             # Short times, and a container without CAP_SYS_RESOURCE.
             sed -i 's/Only_Numeric/Grace_Period = 5; Lease_Lifetime = 5; Only_Numeric/
