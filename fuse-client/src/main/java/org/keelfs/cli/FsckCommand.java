@@ -18,7 +18,7 @@ import picocli.CommandLine.Spec;
         name = "fsck",
         description = {
             "Checks names, chunks and replicas against each other while programs go on.",
-            "Replicas that have only missed writes are brought up to date, also without --repair.",
+            "Changes nothing without --repair.",
             "Ends with exit code 8 when something is left that is wrong.",
             "It may be interrupted and run again."
         })

@@ -81,7 +81,7 @@ final class FsckTest {
         Background there = cluster.inBackground("cd '" + cluster.mount(2) + "'; " + BUSY, SHELL);
         for (int i = 0; i < 3; i++) {
             // Under load a replica may miss a write, and its mount no longer repairs it.
-            String found = fsck(cluster, CLEAN);
+            String found = fsck(cluster, CLEAN, "--repair");
             assertTrue(found.matches("(repaired .* has another version\\n)*clean.*\\n"), found);
         }
         here.join(SHELL).orThrow();
@@ -154,6 +154,8 @@ final class FsckTest {
         // It would take less than a second.
         cluster.shell("sleep 5", SHELL).orThrow();
         assertEquals(1, timesCaughtUp(cluster), "while healing is paused, nothing is copied");
+        String found = fsck(cluster, LEFT);
+        assertFalse(found.contains("repaired "), found);
         heal(cluster, "resume");
         awaitCaughtUp(cluster, 2);
     }
@@ -170,7 +172,7 @@ final class FsckTest {
     private void awaitCaughtUp(Cluster cluster, int times) {
         Cluster.await(SHELL, "a node that has caught up", () -> timesCaughtUp(cluster) == times);
         // Under load also another node may miss a write.
-        String found = fsck(cluster, CLEAN);
+        String found = fsck(cluster, CLEAN, "--repair");
         assertFalse(found.contains("(node3)"), found);
         Cluster.await(
                 SHELL, "a healthy cluster", () -> cluster.admin("status").exitCode() == CLEAN);

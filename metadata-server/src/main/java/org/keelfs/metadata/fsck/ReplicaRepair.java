@@ -16,23 +16,20 @@ import org.keelfs.model.ReplicaSet;
  * Decides how the replicas of a chunk are mended: with a seal that brings all of them to the same
  * contents, on other nodes in place of removed ones. A silent node keeps its replica and its vote.
  *
- * @param repairs whether lost replicas are replaced. Those that only missed writes are brought up
- *     to date in any case, as the next writer of the chunk would do
+ * @param repairs whether any replica may be changed
  * @param fromOneReplica whether a chunk that has lost a majority for good is opened from the rest
  */
 record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
     /** Whether there is something to do now. */
     boolean isPossible(Verdict verdict) {
-        if (verdict.kind() == Kind.LOST) {
+        if (!repairs || verdict.kind() == Kind.LOST) {
             return false;
         }
         if (verdict.hasMajority()) {
-            return verdict.bad().stream().anyMatch(r -> r.votes() || (repairs && r.isLost()));
+            return verdict.bad().stream().anyMatch(r -> r.votes() || r.isLost());
         }
         // A node that does not answer may have the last writes.
-        return repairs
-                && fromOneReplica
-                && verdict.replicas().stream().allMatch(r -> r.votes() || r.isLost());
+        return fromOneReplica && verdict.replicas().stream().allMatch(r -> r.votes() || r.isLost());
     }
 
     /**

@@ -82,14 +82,15 @@ final class VerdictTest {
     }
 
     @Test
-    void aReplicaThatMissedWritesIsBroughtUpToDateInAnyCase() {
+    void aReplicaThatMissedWritesIsBroughtUpToDateOnlyByARepair() {
         Verdict behind = bad(Kind.UNDER_REPLICATED, has(9, 4), has(9, 4), has(8, 3));
-        assertTrue(NONE.isPossible(behind));
+        assertFalse(NONE.isPossible(behind));
+        assertTrue(REPAIR.isPossible(behind));
         Reseal reseal = plan(behind, 1, 2, 3, 4);
         assertEquals(nodes(1, 2, 3), reseal.voters());
         assertEquals(nodes(1, 2, 3), reseal.to().nodes());
         assertEquals(nodes(1, 2, 3), reseal.whole());
-        assertTrue(NONE.isPossible(bad(Kind.DIVERGING, has(9, 4), has(9, 5), has(9, 4))));
+        assertTrue(REPAIR.isPossible(bad(Kind.DIVERGING, has(9, 4), has(9, 5), has(9, 4))));
     }
 
     @Test
