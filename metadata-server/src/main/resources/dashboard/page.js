@@ -58,7 +58,7 @@ function showHealth(view) {
   const cluster = view.cluster;
   const health = $('health');
   health.textContent = cluster.summary;
-  health.className = cluster.healthy ? (cluster.attention.length ? 'warn' : 'good') : 'bad';
+  health.className = cluster.healthy ? 'good' : cluster.replicated ? 'warn' : 'bad';
   document.title = `${cluster.healthy ? '' : '! '}Keelfs`;
   list('attention', cluster.attention);
   list('waiting', cluster.busiestMounts.flatMap((mount) => mount.waits.map((wait) => `${mount.mount}: ${words(wait)}`)));

@@ -11,7 +11,8 @@ import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
- * The state of the cluster in words: whether all data is safe, and which problems need a person.
+ * The state of the cluster in words. One list of problems feeds {@code keelfs status}, the
+ * dashboard and the alerts.
  *
  * @param status as the server told it
  */
@@ -30,8 +31,26 @@ public record ClusterHealth(StatusReply status) {
     /** Certificates renew themselves much earlier. */
     private static final Duration CERTIFICATE = Duration.ofDays(14);
 
-    /** Whether all chunks have all of their replicas, with the latest writes. */
+    /** Whether data is safe, new data can be written, and nothing needs a person. */
     public boolean isHealthy() {
+        return concerns().isEmpty();
+    }
+
+    /** One line: "healthy", or the first problem. */
+    public String summary() {
+        List<Concern> all = concerns();
+        if (all.isEmpty()) {
+            return "healthy: " + replicas();
+        }
+        int more = all.size() - 1;
+        return all.getFirst().text()
+                + (more == 0
+                        ? ""
+                        : " (and %d more problem%s)".formatted(more, more == 1 ? "" : "s"));
+    }
+
+    /** Whether all chunks have all of their replicas, with the latest writes. */
+    public boolean isReplicated() {
         return status.getCounted() && status.getShortChunksCount() == 0 && catchingUp().isEmpty();
     }
 
@@ -46,13 +65,12 @@ public record ClusterHealth(StatusReply status) {
     }
 
     /** One line: whether all data has all of its replicas, and when it will. */
-    public String summary() {
+    public String replicas() {
         if (!status.getCounted()) {
             return "the chunks are still being counted";
         }
-        if (isHealthy()) {
-            return "healthy: all %,d chunks have all of their replicas"
-                    .formatted(status.getChunks());
+        if (isReplicated()) {
+            return "all %,d chunks have all of their replicas".formatted(status.getChunks());
         }
         if (status.getShortChunksCount() == 0) {
             return "%s may have missed writes to some of the %,d chunks, %s"
@@ -101,23 +119,21 @@ public record ClusterHealth(StatusReply status) {
         return ", done in about " + Units.time(Duration.ofSeconds(left));
     }
 
-    /** The problems that need a person, one line each. */
+    /** The problems, one line each. */
     public List<String> attention() {
         return concerns().stream().map(Concern::text).toList();
     }
 
-    /** {@link #concerns}, and replicas that are missing for long. */
-    public List<Concern> alarming() {
-        List<Concern> all = concerns();
-        if (status.getShortChunksCount() > 0) {
-            all.add(new Concern("replicas", summary(), Duration.ofMinutes(10)));
-        }
-        return all;
-    }
-
-    /** The problems that need a person. */
+    /** All problems. Those of the stored data come first. */
     public List<Concern> concerns() {
         var all = new ArrayList<Concern>();
+        if (!isReplicated()) {
+            all.add(new Concern("replicas", replicas(), Duration.ofMinutes(10)));
+        }
+        if (!status.getHealingNeeds().isEmpty() && status.getShortChunksCount() == 0) {
+            String text = "chunks cannot move: " + status.getHealingNeeds();
+            all.add(new Concern("stuck", text, Duration.ofMinutes(10)));
+        }
         for (NodeStatus node : status.getNodesList()) {
             addNode(all, node);
         }
@@ -130,17 +146,27 @@ public record ClusterHealth(StatusReply status) {
         addShared(all, status.getSharedMachineChunks(), "on one machine");
         addShared(all, status.getSharedRackChunks(), "in one rack");
         if (status.getHealingPaused()) {
-            all.add(new Concern("paused", "healing is paused: keelfs heal resume", null));
+            all.add(
+                    new Concern(
+                            "paused",
+                            "healing is paused: keelfs heal resume",
+                            Duration.ofHours(1)));
         }
         return all;
     }
 
     private void addNode(List<Concern> all, NodeStatus node) {
         String name = "node %d (%s)".formatted(node.getNode(), node.getName());
-        if (node.getState() == NodeState.SILENT || node.getState() == NodeState.HEALING_AWAY) {
+        boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
+        if (node.getState() == NodeState.SILENT
+                || node.getState() == NodeState.HEALING_AWAY
+                || drainedAndOff) {
             String text =
-                    "%s is silent for %s: start it, or replace its disk"
-                            .formatted(name, Units.time(Duration.ofMillis(node.getSilentMs())));
+                    "%s is silent for %s: start it, or %s"
+                            .formatted(
+                                    name,
+                                    Units.time(Duration.ofMillis(node.getSilentMs())),
+                                    drainedAndOff ? "remove it" : "replace its disk");
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         }
         if (node.getDiskFailing()) {
@@ -223,7 +249,7 @@ public record ClusterHealth(StatusReply status) {
             String text =
                     "%,d chunks have several replicas %s: they move when others have room"
                             .formatted(chunks, where);
-            all.add(new Concern("shared:" + where, text, null));
+            all.add(new Concern("shared:" + where, text, Duration.ofDays(1)));
         }
     }
 

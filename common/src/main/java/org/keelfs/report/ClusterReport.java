@@ -12,13 +12,15 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * The state of the cluster for programs, as one JSON object. Names and units stay; new fields may
  * come.
  *
- * @param healthy whether all chunks have all of their replicas, with the latest writes
- * @param summary the same in words, with what is missing
- * @param attention what needs a person
+ * @param healthy whether data is safe, new data can be written, and nothing needs a person
+ * @param replicated whether all chunks have all of their replicas, with the latest writes
+ * @param summary "healthy", or the first problem
+ * @param attention all problems
  * @param missing chunks with too few replicas, those with the fewest first
  */
 public record ClusterReport(
         boolean healthy,
+        boolean replicated,
         String summary,
         List<String> attention,
         long chunks,
@@ -79,6 +81,7 @@ public record ClusterReport(
         var health = new ClusterHealth(status);
         return new ClusterReport(
                 health.isHealthy(),
+                health.isReplicated(),
                 health.summary(),
                 health.attention(),
                 status.getChunks(),

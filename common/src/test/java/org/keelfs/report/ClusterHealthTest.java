@@ -59,8 +59,30 @@ final class ClusterHealthTest {
                 health().summary()
                         .endsWith("replicas, one more node on another machine is needed"));
         status.setHealingPaused(true);
-        assertTrue(health().summary().endsWith("healing is paused"));
+        assertTrue(health().summary().contains("replicas, healing is paused"));
         assertFalse(health().isHealthy());
+    }
+
+    @Test
+    void isNotHealthyWhileSomethingNeedsAPerson() {
+        var node = NodeStatus.newBuilder().setNode(4).setName("n4").setDiskErrors(12);
+        status.addNodes(node.setDiskFailing(true));
+        assertFalse(health().isHealthy());
+        assertTrue(health().summary().startsWith("node 4 (n4) has a bad disk"));
+        status.setHealingPaused(true);
+        assertTrue(health().summary().endsWith("(and 1 more problem)"));
+    }
+
+    @Test
+    void isNotHealthyWhileADrainCannotEnd() {
+        status.setHealingNeeds("one more node is needed");
+        assertEquals("chunks cannot move: one more node is needed", health().summary());
+    }
+
+    @Test
+    void whatIsNotHealthyIsAlerted() {
+        status.addNodes(NodeStatus.newBuilder().setNode(2).setName("n2").setCatchingUp(true));
+        assertEquals(List.of("replicas"), health().concerns().stream().map(Concern::key).toList());
     }
 
     @Test

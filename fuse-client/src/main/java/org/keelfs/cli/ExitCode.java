@@ -34,7 +34,7 @@ final class ExitCode {
     /** The servers do not answer. */
     static final int UNREACHABLE = 7;
 
-    /** The cluster works, but some data has too few replicas, or a check has found mistakes. */
+    /** The cluster answers, but it has a problem, or a check has found mistakes. */
     static final int UNHEALTHY = 8;
 
     private ExitCode() {}

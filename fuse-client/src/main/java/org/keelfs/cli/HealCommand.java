@@ -77,7 +77,7 @@ final class HealCommand implements Callable<Integer> {
             try (var server = admin.connect()) {
                 var status = server.countedStatus();
                 var health = new ClusterHealth(status);
-                System.out.println(health.summary());
+                System.out.println(health.replicas());
                 System.out.printf(
                         "%s; %,d chunks (%s) done, %d on their way, at most %s/s for each node%n",
                         status.getHealingMs() == 0 ? "nothing has to move" : health.healing(),
@@ -85,7 +85,7 @@ final class HealCommand implements Callable<Integer> {
                         Units.bytes(status.getHealedBytes()),
                         status.getHealingChunks(),
                         Units.bytes(status.getHealingBytesPerSecond()));
-                return health.isHealthy() ? ExitCode.OK : ExitCode.UNHEALTHY;
+                return health.isReplicated() ? ExitCode.OK : ExitCode.UNHEALTHY;
             }
         }
     }

@@ -14,8 +14,9 @@ import picocli.CommandLine.Option;
 @Command(
         name = "status",
         description = {
-            "Says whether all data has all of its replicas, and shows the storage nodes.",
-            "Ends with exit code 8 when some chunks miss replicas."
+            "Says whether the cluster is healthy, and shows the storage nodes and all problems.",
+            "Healthy: data is safe, new data can be written, and nothing needs a person.",
+            "Ends with exit code 8 otherwise."
         })
 final class StatusCommand implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
@@ -86,7 +87,7 @@ final class StatusCommand implements Callable<Integer> {
         var health = new ClusterHealth(status);
         System.out.println(health.summary());
         printNodes(status);
-        health.attention().forEach(System.out::println);
+        health.attention().stream().skip(1).forEach(System.out::println);
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
                 status.getSessions(),

@@ -88,7 +88,8 @@ final class NewClusterTest {
         LOG.info("six machines were a cluster after {} s", seconds);
         assertTrue(seconds < SETUP.toSeconds(), seconds + " s");
 
-        String status = run(1, "status").orThrow();
+        run(1, "heal", "status").orThrow();
+        String status = run(1, "status").output();
         for (int machine = 2; machine <= 4; machine++) {
             assertTrue(status.contains("machine" + machine + "-node1"), status);
         }

@@ -175,7 +175,7 @@ final class FsckTest {
         String found = fsck(cluster, CLEAN, "--repair");
         assertFalse(found.contains("(node3)"), found);
         Cluster.await(
-                SHELL, "a healthy cluster", () -> cluster.admin("status").exitCode() == CLEAN);
+                SHELL, "all replicas", () -> cluster.admin("heal", "status").exitCode() == CLEAN);
     }
 
     private void opensChunksFromOneReplica(Cluster cluster) {

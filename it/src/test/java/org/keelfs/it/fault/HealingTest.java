@@ -54,7 +54,7 @@ final class HealingTest {
                     Shell.Result status = status();
                     assertTrue(status.exitCode() == 0 || status.exitCode() == 8, status::toString);
                     boolean isLost = status.output().matches("(?s).*" + node + " .* lost .*");
-                    return isLost && status.exitCode() == 0;
+                    return isLost && cluster.admin("heal", "status").exitCode() == 0;
                 });
     }
 

@@ -50,7 +50,7 @@ final class LateNodeTest {
             Cluster.await(
                     SHELL,
                     "all replicas on other nodes",
-                    () -> holders(cluster).count() == NODES.size() && isHealthy(cluster));
+                    () -> holders(cluster).count() == NODES.size() && isReplicated(cluster));
 
             List<String> members = NODES.stream().filter(node -> !node.equals(late)).toList();
             for (String member : members) {
@@ -76,7 +76,7 @@ final class LateNodeTest {
         return NODES.stream().filter(node -> StoreDamage.logBytes(cluster.data(node)) > FILE_BYTES);
     }
 
-    private static boolean isHealthy(Cluster cluster) {
-        return cluster.admin("status").exitCode() == 0;
+    private static boolean isReplicated(Cluster cluster) {
+        return cluster.admin("heal", "status").exitCode() == 0;
     }
 }

@@ -78,7 +78,7 @@ final class DashboardTest {
         browser = new Browser(directory.resolve("browser"));
         browser.resize(1280, 1000, false);
         browser.open(link());
-        browser.await("#health", "healthy");
+        browser.await("#nodes", "node" + NODES);
     }
 
     /** The use of a month that grows evenly up to now. */
@@ -171,6 +171,7 @@ final class DashboardTest {
         StoreDamage.scrubSoon(cluster.data(node));
         cluster.up();
         browser.await("#attention", "(" + node + ") has a bad disk");
+        assertFalse(browser.text("#health").contains("healthy"), browser.text("#health"));
         browser.await("#nodes", "failing: replace it");
         browser.await("#events", "alert: node ");
         browser.resize(1280, 1900, false);
@@ -202,7 +203,7 @@ final class DashboardTest {
         browser.resize(400, 900, true);
         try {
             // The page is drawn anew in other colors.
-            browser.await("#health", "chunks");
+            browser.await("#nodes", "node" + NODES);
             browser.await("#bytes", "read");
             // The diagrams get their size a moment after the page.
             Cluster.await(

@@ -48,9 +48,7 @@ final class Alerts {
         var alerts = new ArrayList<Alert>();
         for (Concern concern : concerns) {
             Duration after = concern.alertAfter();
-            if (after == null) {
-                continue;
-            }
+
             Known before = known.get(concern.key());
             long sinceMs = before == null ? nowMs : before.sinceMs;
             boolean told = before != null && before.told;

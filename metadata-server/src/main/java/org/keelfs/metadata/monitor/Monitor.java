@@ -129,7 +129,7 @@ public final class Monitor implements Runnable, AutoCloseable {
                 calls.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.class);
         long nowMs = System.currentTimeMillis();
         events.onStatus(now);
-        List<Alert> due = alerts.onConcerns(new ClusterHealth(now).alarming(), nowMs);
+        List<Alert> due = alerts.onConcerns(new ClusterHealth(now).concerns(), nowMs);
         if (!due.isEmpty()) {
             // Write first: an alert may be lost with the server, but does not come twice.
             try {

@@ -97,13 +97,6 @@ final class AlertsTest {
     }
 
     @Test
-    void someMattersAreForTheStatusOnly() {
-        var paused = List.of(new Concern("paused", "healing is paused", null));
-        assertEquals(List.of(), alerts.onConcerns(paused, 0));
-        assertEquals(List.of(), alerts.onConcerns(paused, 100 * MINUTE));
-    }
-
-    @Test
     void aServerRefusesAMalformedWebAddressAtItsStart() {
         for (String address :
                 List.of("hooks.example.org/secret", "ftp://a/secret", "http://a b/")) {
