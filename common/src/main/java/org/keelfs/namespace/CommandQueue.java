@@ -3,13 +3,10 @@ package org.keelfs.namespace;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
-import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
 /**
@@ -17,8 +14,8 @@ import org.keelfs.model.InodeId;
  * are one sequence, sent in order, one batch at a time. So a crash of the mount loses a suffix and
  * never a command in the middle (DESIGN, "Names"). Confined to its driver's lock.
  *
- * <p>A command may wait for data: a rename over an existing name is sent only when the nodes have
- * the data of the renamed file. The commands behind it wait too.
+ * <p>A command waits for nothing but the server. So full or silent storage nodes never hold up a
+ * change of names.
  *
  * @param <P> what the driver sends for a command
  */
@@ -45,12 +42,6 @@ public final class CommandQueue<P> {
     static final long BYTES_MAX = 8L << 20;
 
     /**
-     * Files whose data commands wait for. Above this limit programs wait. A call of another mount
-     * may wait for all of them.
-     */
-    static final int FILES_MAX = 256;
-
-    /**
      * Age at which a command is sent. Long enough to collect a batch, short against the 5 s that
      * DESIGN promises.
      */
@@ -64,7 +55,6 @@ public final class CommandQueue<P> {
      * @param expected the answer that the server has to give
      * @param touched inodes that the command changed or that its answer depends on
      * @param truncated number of the inode that the command truncates, or null
-     * @param waitsFor the file whose data is stored first, or null
      * @param bytes approximate size in a message
      * @param sinceNs time of the answer to the program
      */
@@ -74,17 +64,11 @@ public final class CommandQueue<P> {
             CommandOutcome expected,
             List<InodeId> touched,
             @Nullable InodeId truncated,
-            @Nullable InodeId waitsFor,
             int bytes,
             long sinceNs) {}
 
-    /**
-     * The next commands to send, after the data of some files.
-     *
-     * @param flushes files to flush first
-     * @param items in order
-     */
-    public record Batch<P>(Set<InodeId> flushes, List<Item<P>> items) {}
+    /** The next commands to send, in order. */
+    public record Batch<P>(List<Item<P>> items) {}
 
     private final ArrayDeque<Item<P>> waiting = new ArrayDeque<>();
 
@@ -93,9 +77,6 @@ public final class CommandQueue<P> {
 
     /** For each inode the last unanswered command that truncates it. */
     private final Map<InodeId, Long> lastTruncation = new LinkedHashMap<>();
-
-    /** For each file the number of unanswered commands that wait for its data. */
-    private final Map<InodeId, Integer> waitedFor = new LinkedHashMap<>();
 
     private @Nullable Batch<P> inFlight;
     private long lastNumber;
@@ -109,12 +90,10 @@ public final class CommandQueue<P> {
             CommandOutcome expected,
             List<InodeId> touched,
             @Nullable InodeId truncated,
-            @Nullable InodeId waitsFor,
             int bytes,
             long nowNs) {
         long number = ++lastNumber;
-        waiting.add(
-                new Item<>(number, payload, expected, touched, truncated, waitsFor, bytes, nowNs));
+        waiting.add(new Item<>(number, payload, expected, touched, truncated, bytes, nowNs));
         waitingBytes += bytes;
         for (InodeId inode : touched) {
             lastTouching.put(inode, number);
@@ -122,17 +101,12 @@ public final class CommandQueue<P> {
         if (truncated != null) {
             lastTruncation.put(truncated, number);
         }
-        if (waitsFor != null) {
-            waitedFor.merge(waitsFor, 1, Integer::sum);
-        }
         return number;
     }
 
     /** Whether the next command has to wait for room. */
     public boolean isFull() {
-        return waiting.size() >= COMMANDS_MAX
-                || waitingBytes >= BYTES_MAX
-                || waitedFor.size() >= FILES_MAX;
+        return waiting.size() >= COMMANDS_MAX || waitingBytes >= BYTES_MAX;
     }
 
     /** Number of the last command, or 0 before the first. */
@@ -167,19 +141,6 @@ public final class CommandQueue<P> {
         return lastTruncation.getOrDefault(inode, 0L);
     }
 
-    /**
-     * Whether unanswered commands wait for this file's data. Then the data must be kept, even if
-     * the file has no name on this mount any more: at the server it still has one.
-     */
-    public boolean isWaitedFor(InodeId file) {
-        return waitedFor.containsKey(file);
-    }
-
-    /** Whether any unanswered command waits for data. */
-    public boolean waitsForData() {
-        return !waitedFor.isEmpty();
-    }
-
     /** A caller waits for the answers up to this number. */
     public void want(long number) {
         wanted = Math.max(wanted, Math.min(number, lastNumber));
@@ -204,41 +165,20 @@ public final class CommandQueue<P> {
             return null;
         }
         List<Item<P>> items = new ArrayList<>();
-        Set<InodeId> flushes = new LinkedHashSet<>();
-        boolean truncates = false;
         long bytes = 0;
         for (Item<P> item : waiting) {
-            InodeId file = item.waitsFor;
-            boolean full =
-                    items.size() == BATCH_COMMANDS_MAX || bytes + item.bytes > BATCH_BYTES_MAX;
-            // The layout of a truncated file waits for the truncation. The data of other files may
-            // be on its way together with the data of this file.
-            boolean early = file != null && truncates;
-            if (!items.isEmpty() && (full || early)) {
+            bytes += item.bytes;
+            if (!items.isEmpty()
+                    && (items.size() == BATCH_COMMANDS_MAX || bytes > BATCH_BYTES_MAX)) {
                 break;
             }
-            Invariant.check(
-                    file == null || !lastTruncation.containsKey(file),
-                    "command %d waits for the truncation of its own file",
-                    item.number);
-            truncates |= item.truncated != null;
             items.add(item);
-            bytes += item.bytes;
-            if (file != null) {
-                flushes.add(file);
-            }
-            Attributes left = item.expected.inode();
-            if (left != null && left.linkCount() == 0) {
-                // The server applies the batch as a whole, so no crash shows a name that the same
-                // batch removes.
-                flushes.remove(left.inode());
-            }
         }
         for (Item<P> item : items) {
             waiting.removeFirst();
             waitingBytes -= item.bytes;
         }
-        inFlight = new Batch<>(flushes, List.copyOf(items));
+        inFlight = new Batch<>(List.copyOf(items));
         return inFlight;
     }
 
@@ -264,9 +204,6 @@ public final class CommandQueue<P> {
         if (item.truncated != null) {
             lastTruncation.remove(item.truncated, item.number);
         }
-        if (item.waitsFor != null) {
-            waitedFor.computeIfPresent(item.waitsFor, (_, n) -> n == 1 ? null : n - 1);
-        }
     }
 
     /**
@@ -284,7 +221,6 @@ public final class CommandQueue<P> {
         waitingBytes = 0;
         lastTouching.clear();
         lastTruncation.clear();
-        waitedFor.clear();
         answered = lastNumber;
         return lost;
     }

@@ -340,6 +340,17 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     }
 
     @Override
+    public long storedSize(InodeId inode) {
+        FilePages file = files.get(inode);
+        return file == null ? Long.MAX_VALUE : file.storedSize();
+    }
+
+    @Override
+    public boolean isWaitingForSpace() {
+        return flusher.noSpace() != null;
+    }
+
+    @Override
     public List<InodeId> dirtyInodes() {
         return files.values().stream().filter(FilePages::isDirty).map(file -> file.inode).toList();
     }

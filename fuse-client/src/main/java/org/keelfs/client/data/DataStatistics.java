@@ -11,6 +11,7 @@ public final class DataStatistics {
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
     private final LongAdder storedRuns = new LongAdder();
+    private final LongAdder refusedRuns = new LongAdder();
 
     DataStatistics(FramePool pool, Semaphore room, int roomMax) {
         this.pool = pool;
@@ -24,6 +25,15 @@ public final class DataStatistics {
 
     void onStored() {
         storedRuns.increment();
+    }
+
+    void onNoSpace() {
+        refusedRuns.increment();
+    }
+
+    /** Attempts to store a dirty run that found no space. */
+    public long refusedRuns() {
+        return refusedRuns.sum();
     }
 
     /** Dirty runs stored at a majority, up to 1 MiB each. */

@@ -81,6 +81,15 @@ public interface FileData {
     /** Whether some bytes are not durable at a majority yet. */
     boolean isDirty(InodeId inode);
 
+    /**
+     * The largest size of the file that covers only stored bytes; {@link Long#MAX_VALUE} for a
+     * clean file. Bytes below it may have been overwritten again since they were stored.
+     */
+    long storedSize(InodeId inode);
+
+    /** Whether the nodes have refused the last write-back of any dirty file for lack of space. */
+    boolean isWaitingForSpace();
+
     /** Inodes with bytes that are not durable yet, for shutdown and messages. */
     List<InodeId> dirtyInodes();
 

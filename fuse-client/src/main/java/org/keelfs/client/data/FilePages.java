@@ -50,6 +50,7 @@ final class FilePages {
     final ReadAhead.Stream stream = new ReadAhead.Stream();
 
     final FlushSchedule schedule = new FlushSchedule();
+    final StoredEnd storedEnd = new StoredEnd();
 
     /** Operations that need these pages to their end. The pages must not be dropped meanwhile. */
     int pins;
@@ -96,6 +97,19 @@ final class FilePages {
     boolean isDirty() {
         try (var _ = lock.hold()) {
             return !dirtyBlocks.isEmpty() || !flushes.isEmpty();
+        }
+    }
+
+    /** See {@link FileData#storedSize}. Takes the lock. */
+    long storedSize() {
+        try (var _ = lock.hold()) {
+            if (dirtyBlocks.isEmpty()) {
+                return Long.MAX_VALUE;
+            }
+            PageBlock first = dirtyBlocks.firstEntry().getValue();
+            long place =
+                    (first.number << PageBlock.SHIFT) + Long.numberOfTrailingZeros(first.dirty);
+            return Math.max(storedEnd.get(), place << RunSplitter.SECTOR_SHIFT);
         }
     }
 

@@ -224,7 +224,11 @@ final class Flusher {
 
     /** The part of a background flush that belongs to one file. */
     private record FileFlush(
-            FilePages file, List<FlushOp> ops, Set<FlushOp> waits, boolean again) {}
+            FilePages file,
+            List<FlushOp> ops,
+            Set<FlushOp> waits,
+            boolean again,
+            StoredEnd.Mark mark) {}
 
     /**
      * One call gets the layouts of all files. Then each file is on its own: the nodes of another
@@ -236,9 +240,10 @@ final class Flusher {
         for (FilePages file : due) {
             var own = new ArrayList<FlushOp>();
             var waits = new LinkedHashSet<FlushOp>();
+            StoredEnd.Mark mark = mark(file);
             boolean again = collect(file, own, waits);
             ops.addAll(own);
-            collected.add(new FileFlush(file, own, waits, again));
+            collected.add(new FileFlush(file, own, waits, again, mark));
         }
         var chunks = sender.open(ops);
         var flushes = new ArrayList<CompletableFuture<?>>(due.size());
@@ -251,12 +256,12 @@ final class Flusher {
     private void flush(FileFlush part, Map<ChunkOf, CompletableFuture<WantAnswer>> chunks) {
         sender.send(part.ops, chunks, deadline());
         FsException failure = sender.await(part.waits, deadline());
-        settled(part.file, part.again ? flushAll(part.file, deadline()) : failure);
+        settled(part.file, part.mark, part.again ? flushAll(part.file, deadline()) : failure);
     }
 
     /** The background flush of a file has ended. */
-    private void settled(FilePages file, @Nullable FsException failure) {
-        note(file, failure);
+    private void settled(FilePages file, StoredEnd.Mark mark, @Nullable FsException failure) {
+        note(file, mark, failure);
         try (var _ = file.lock.hold()) {
             file.schedule.inBackground = false;
         }
@@ -274,8 +279,9 @@ final class Flusher {
 
     /** Flushes one file, for fsync and others. The caller throws the failure. */
     @Nullable FsException flush(FilePages file, long deadlineNs) {
+        StoredEnd.Mark mark = mark(file);
         FsException failure = flushAll(file, deadlineNs);
-        note(file, failure);
+        note(file, mark, failure);
         return failure;
     }
 
@@ -337,6 +343,22 @@ final class Flusher {
             waits.addAll(file.flushes);
             return again;
         }
+    }
+
+    private static StoredEnd.Mark mark(FilePages file) {
+        try (var _ = file.lock.hold()) {
+            return file.storedEnd.mark();
+        }
+    }
+
+    /** Remembers the result of a flush of all dirty sectors. */
+    private void note(FilePages file, StoredEnd.Mark mark, @Nullable FsException failure) {
+        if (failure == null) {
+            try (var _ = file.lock.hold()) {
+                file.storedEnd.onStored(mark);
+            }
+        }
+        note(file, failure);
     }
 
     /** Remembers the result. */

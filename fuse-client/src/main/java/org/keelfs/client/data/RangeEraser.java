@@ -62,6 +62,9 @@ final class RangeEraser {
             long firstDropped = Math.ceilDiv(keptEnd, splitter.chunkSectors());
             io.forgetChunks(file.inode, firstDropped, Long.MAX_VALUE);
             resetStream(file);
+            try (var _ = file.lock.hold()) {
+                file.storedEnd.onTruncation(newSize);
+            }
         }
     }
 

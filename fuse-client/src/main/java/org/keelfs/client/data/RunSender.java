@@ -251,6 +251,9 @@ final class RunSender {
             statistics.onStored();
             op.done.complete(null);
         } else {
+            if (failure.errno() == Errno.ENOSPC) {
+                statistics.onNoSpace();
+            }
             op.done.completeExceptionally(failure);
         }
     }

@@ -189,6 +189,7 @@ final class WriteBuffer {
     private int take(FilePages file, long offset, ByteBuffer source, FrameList spare) {
         long end = offset + source.remaining();
         file.outdateFetches(RunSplitter.placeOf(offset), RunSplitter.placeEnd(end));
+        file.storedEnd.onWrite(end);
         int used = 0;
         @Nullable PageBlock last = null;
         for (long at = offset; at < end; ) {

@@ -21,6 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Returns leases to the server (DESIGN, "Leases"), and reclaims them from a restarted one. Each
@@ -136,9 +137,11 @@ public final class LeaseReturns {
         }
         // Repeat this until the server answers: only the server ends a session.
         ReturnLeaseRequest.Builder request = null;
+        Level level = Level.WARN;
         do {
             if (request == null) {
-                request = prepared(inode, held, keep, entry.generation());
+                request = prepared(inode, held, keep, entry.generation(), level);
+                level = Level.DEBUG;
             }
             if (request != null && trySendReturn(inode, entry, request, recalled)) {
                 maybeForget(inode, entry);
@@ -149,10 +152,10 @@ public final class LeaseReturns {
 
     /**
      * Flushes the inode, and builds the request that returns its lease. Null: nodes or server did
-     * not answer.
+     * not answer, or bytes wait for space.
      */
     private ReturnLeaseRequest.@Nullable Builder prepared(
-            InodeId inode, LeaseMode held, LeaseMode keep, long generation) {
+            InodeId inode, LeaseMode held, LeaseMode keep, long generation, Level ofFailure) {
         try {
             var request =
                     ReturnLeaseRequest.newBuilder()
@@ -162,7 +165,8 @@ public final class LeaseReturns {
             target.beforeReturn(inode, held, keep, request);
             return request;
         } catch (FsException e) {
-            LOG.warn("{}: the lease cannot be returned yet: {}", inode, e.getMessage());
+            LOG.atLevel(ofFailure)
+                    .log("{}: the lease cannot be returned yet: {}", inode, e.getMessage());
             return null;
         }
     }

@@ -29,9 +29,9 @@ public interface RecallTarget {
      * The lease has no users any more. Flushes bytes, size and times, adds the hand-overs to the
      * request, and empties the caches except for what {@code keep} covers.
      *
-     * <p>Returns normally when the nodes refused bytes: these are lost and in doubt, and fsync(2)
-     * reports them. Throws when the nodes or the server did not answer: nothing is lost, and the
-     * caller tries again.
+     * <p>Returns normally when refused bytes were dropped: these are in doubt, and a call reports
+     * them. Throws when the nodes or the server did not answer, or when bytes wait for space:
+     * nothing is lost, and the caller tries again.
      *
      * @param held NONE when the server recalls a lease that this mount does not have
      */

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import com.google.protobuf.ByteString;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -66,6 +67,14 @@ public record NamespaceClient(
     public StatfsReply statfs() {
         settle.run();
         return session.call(
+                RpcMethod.STATFS,
+                id -> StatfsRequest.newBuilder().setSession(id).build(),
+                StatfsReply.parser());
+    }
+
+    /** The same, without a wait for queued commands or for the answer. */
+    public CompletableFuture<StatfsReply> statfsAsync() {
+        return session.callAsync(
                 RpcMethod.STATFS,
                 id -> StatfsRequest.newBuilder().setSession(id).build(),
                 StatfsReply.parser());

@@ -366,7 +366,8 @@ public final class ClientStack implements AutoCloseable {
     private final class Events implements SessionListener {
         @Override
         public long writeBackProgress() {
-            return serving ? data.statistics().storedRuns() : 0;
+            // A mount that waits for space is not stuck, and an eviction would drop its bytes.
+            return serving ? data.statistics().storedRuns() + data.statistics().refusedRuns() : 0;
         }
 
         @Override

@@ -33,13 +33,9 @@ public final class CommandSender implements Runnable {
     private final Leases leases;
     private final LeaseReturns returns;
     private final MetadataCache cache;
-    private final Consumer<Set<InodeId>> beginFlush;
-    private final Consumer<InodeId> flush;
     private final Consumer<InodeId> onLost;
 
     /**
-     * @param beginFlush begins to write the bytes of several files together
-     * @param flush writes all bytes of a file to the nodes, and waits
      * @param onLost a change of this inode is lost, although a program got its answer
      */
     public CommandSender(
@@ -48,16 +44,12 @@ public final class CommandSender implements Runnable {
             Leases leases,
             LeaseReturns returns,
             MetadataCache cache,
-            Consumer<Set<InodeId>> beginFlush,
-            Consumer<InodeId> flush,
             Consumer<InodeId> onLost) {
         this.session = session;
         this.writer = writer;
         this.leases = leases;
         this.returns = returns;
         this.cache = cache;
-        this.beginFlush = beginFlush;
-        this.flush = flush;
         this.onLost = onLost;
     }
 
@@ -65,27 +57,9 @@ public final class CommandSender implements Runnable {
     public void run() {
         for (Next next = writer.awaitNext(); next != null; next = writer.awaitNext()) {
             try {
-                flush(next.batch().flushes());
                 deliver(next);
             } catch (RuntimeException e) {
                 LOG.error("Changes of the namespace cannot be sent", e);
-            }
-        }
-    }
-
-    /**
-     * Writes the bytes that commands wait for. After an error the commands leave all the same: the
-     * data path keeps the bytes and reports the error.
-     */
-    private void flush(Set<InodeId> waitedFor) {
-        if (waitedFor.size() > 1) {
-            beginFlush.accept(waitedFor);
-        }
-        for (InodeId file : waitedFor) {
-            try {
-                flush.accept(file);
-            } catch (RuntimeException e) {
-                LOG.error("{}: renamed before its bytes were written: {}", file, e.getMessage());
             }
         }
     }

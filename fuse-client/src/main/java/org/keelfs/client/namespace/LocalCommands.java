@@ -85,19 +85,11 @@ final class LocalCommands {
      * Runs commands in order, and returns their outcomes. The outcome of a single command may be a
      * refusal. Returns null, and changes nothing, when a row is not known here or one of several
      * commands is refused.
-     *
-     * @param waitsFor file whose bytes must be at the nodes before the server gets the first
-     *     command, or null
      */
-    @Nullable List<CommandOutcome> run(
-            List<IssuedCommand> asked, @Nullable InodeId waitsFor, long nowNs) {
+    @Nullable List<CommandOutcome> run(List<IssuedCommand> asked, long nowNs) {
         List<IssuedCommand> commands = asked.stream().map(this::numbered).toList();
         InodeId created = made(commands.getLast());
         InodeId truncated = truncated(commands.getLast());
-        if (truncated != null && queue.waitsForData()) {
-            // Write-back waits for a truncation. So a truncation must never wait for write-back.
-            return null;
-        }
         boolean walksUp = commands.stream().anyMatch(c -> walksUp(c.command()));
         var view = new NamespaceView(cache, known, volume, session, pins, created, walksUp);
         List<CommandOutcome> outcomes = new ArrayList<>(commands.size());
@@ -126,7 +118,6 @@ final class LocalCommands {
                             outcomes.get(i),
                             touched,
                             truncated,
-                            i == 0 ? waitsFor : null,
                             CommandCodec.encode(issued).getSerializedSize(),
                             nowNs);
         }

@@ -1,12 +1,10 @@
 package org.keelfs.client.namespace;
 
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -71,9 +69,6 @@ public final class NamespaceWriter {
     private final CommandQueue<IssuedCommand> queue = new CommandQueue<>();
 
     private final ChangingInodes changing = new ChangingInodes();
-
-    /** Actions to run when the command with this number is answered. */
-    private final TreeMap<Long, List<Runnable>> later = new TreeMap<>();
 
     private final LocalCommands local;
 
@@ -164,18 +159,16 @@ public final class NamespaceWriter {
      * or throws its refusal. Null when the server must decide.
      *
      * @param commands one, or several that belong together
-     * @param waitsFor file whose bytes must be at the nodes before the server gets the commands, or
-     *     null
      * @param use begins with the lease on the inode that a command creates
      */
     public synchronized @Nullable CommandOutcome tryLocal(
-            List<IssuedCommand> commands, @Nullable InodeId waitsFor, AwaitedUse use) {
+            List<IssuedCommand> commands, AwaitedUse use) {
         if (!enabled) {
             return null;
         }
         idle = false;
         try {
-            return queue.isFull() ? null : runLocally(commands, waitsFor, use);
+            return queue.isFull() ? null : runLocally(commands, use);
         } finally {
             idle = queue.isEmpty();
         }
@@ -183,14 +176,13 @@ public final class NamespaceWriter {
 
     /** The same for one command that creates nothing. */
     public @Nullable CommandOutcome tryLocal(IssuedCommand command) {
-        return tryLocal(List.of(command), null, new AwaitedUse());
+        return tryLocal(List.of(command), new AwaitedUse());
     }
 
-    private @Nullable CommandOutcome runLocally(
-            List<IssuedCommand> commands, @Nullable InodeId waitsFor, AwaitedUse use) {
+    private @Nullable CommandOutcome runLocally(List<IssuedCommand> commands, AwaitedUse use) {
         LocalCommands l = localOfSession();
         l.learnPool(session.inodePool());
-        List<CommandOutcome> outcomes = l.run(commands, waitsFor, System.nanoTime());
+        List<CommandOutcome> outcomes = l.run(commands, System.nanoTime());
         if (outcomes == null) {
             return null;
         }
@@ -412,27 +404,6 @@ public final class NamespaceWriter {
         return queue.touched();
     }
 
-    /**
-     * Runs an action that ends a file here. When queued commands wait for the file's bytes, the
-     * action runs after the server has answered all that is queued now.
-     */
-    public void runWhenBytesUnneeded(InodeId file, Runnable action) {
-        synchronized (this) {
-            if (queue.isWaitedFor(file)) {
-                later.computeIfAbsent(queue.lastNumber(), _ -> new ArrayList<>()).add(action);
-                return;
-            }
-        }
-        action.run();
-    }
-
-    /** The lock is held. */
-    private void startLater() {
-        var due = later.headMap(queue.answered(), true);
-        due.values().forEach(actions -> actions.forEach(session::execute));
-        due.clear();
-    }
-
     private void await(long number) {
         long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
         while (queue.answered() < number) {
@@ -487,7 +458,6 @@ public final class NamespaceWriter {
     /** The server has answered the batch, and the leases have what came with the answer. */
     synchronized void onAnswered(Next next) {
         queue.onAnswered(next.batch);
-        startLater();
         idle = queue.isEmpty();
         notifyAll();
     }
@@ -504,7 +474,6 @@ public final class NamespaceWriter {
         List<Item<IssuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
-            startLater();
             idle = true;
             notifyAll();
         }

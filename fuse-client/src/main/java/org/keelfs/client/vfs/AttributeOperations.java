@@ -175,8 +175,7 @@ final class AttributeOperations {
             data.trim(state.inode, file.size(), file.trimBound());
             file.trimmed();
         }
-        // The server needs the old size to drop the chunks behind the new one.
-        writeBacks.sendLocked(state);
+        writeBacks.sendBeforeResize(state, size);
     }
 
     /** Truncates a file in open(O_TRUNC). The caller has locked the state and uses the lease. */

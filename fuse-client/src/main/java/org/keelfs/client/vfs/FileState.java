@@ -30,6 +30,9 @@ final class FileState implements AutoCloseable {
      */
     final StampedLock resizing = new StampedLock();
 
+    /** Whether the last close(2) of a writable handle has failed for bytes that are still dirty. */
+    volatile boolean closeFailed;
+
     private final FileStates states;
     private final Condition sent;
     private boolean sending;
@@ -133,7 +136,7 @@ final class FileState implements AutoCloseable {
     }
 
     private void end(@Nullable OwnedFile file) {
-        if (file != null && file.take().isChange() && !handles.isGone()) {
+        if (file != null && file.take(Long.MAX_VALUE).isChange() && !handles.isGone()) {
             errors.add(Errno.EIO);
         }
         dropAccess();
@@ -196,6 +199,12 @@ final class FileState implements AutoCloseable {
         return atimeUnsent || (file != null && file.hasUnsent());
     }
 
+    /** Whether the server does not know a size above this one. */
+    boolean hasUnsentSizeAbove(long bytes) {
+        OwnedFile file = owned;
+        return file != null && file.hasUnsentSizeAbove(bytes);
+    }
+
     /** Whether programs have changed the file, and the server does not know it. Any thread. */
     boolean hasUnsentChange() {
         OwnedFile file = owned;
@@ -222,10 +231,10 @@ final class FileState implements AutoCloseable {
         }
     }
 
-    /** Takes all unsent changes. They count as sent from now on. */
-    Unsent takeUnsent() {
+    /** See {@link OwnedFile#take}. */
+    Unsent takeUnsent(long sizeMax) {
         OwnedFile file = owned;
-        Unsent taken = file == null ? Unsent.NOTHING : file.take();
+        Unsent taken = file == null ? Unsent.NOTHING : file.take(sizeMax);
         taken = atimeUnsent ? taken.withAccess(atimeNs) : taken;
         atimeUnsent = false;
         return taken;

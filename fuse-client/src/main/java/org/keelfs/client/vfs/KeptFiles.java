@@ -22,7 +22,7 @@ final class KeptFiles {
 
     /**
      * Far longer than the time from a lookup to its open(2). Shorter than dirty bytes wait, so the
-     * bytes of a file that is replaced at once are never sent.
+     * bytes of a file that is removed at once are never sent.
      */
     private static final long KEPT_NS = 3_000_000_000L;
 

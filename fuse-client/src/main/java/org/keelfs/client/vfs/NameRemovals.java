@@ -38,6 +38,7 @@ final class NameRemovals {
     private final Adoption adoption;
     private final KeptFiles kept;
     private final FilesAhead filesAhead;
+    private final FreeSpace freeSpace;
 
     NameRemovals(
             Leases leases,
@@ -50,7 +51,8 @@ final class NameRemovals {
             WriteBacks writeBacks,
             Adoption adoption,
             KeptFiles kept,
-            FilesAhead filesAhead) {
+            FilesAhead filesAhead,
+            FreeSpace freeSpace) {
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
@@ -61,6 +63,7 @@ final class NameRemovals {
         this.writeBacks = writeBacks;
         this.adoption = adoption;
         this.kept = kept;
+        this.freeSpace = freeSpace;
         this.filesAhead = filesAhead;
     }
 
@@ -72,7 +75,7 @@ final class NameRemovals {
         }
         IssuedCommand unlink =
                 writer.issue(call.caller(), new UnlinkCommand(parent, name, directory));
-        if (tryRemoveLocally(call, unlink, null, victim, parent, parent) != null) {
+        if (tryRemoveLocally(call, unlink, victim, parent, parent) != null) {
             return;
         }
         call.beforeWait();
@@ -93,7 +96,6 @@ final class NameRemovals {
     private @Nullable CommandOutcome tryRemoveLocally(
             Call call,
             IssuedCommand command,
-            @Nullable InodeId bytesFirst,
             @Nullable Attributes victim,
             InodeId one,
             InodeId other) {
@@ -105,8 +107,7 @@ final class NameRemovals {
         }
         adoption.beforeChange(call, one, other);
         if (victim == null) {
-            return onRemovedLocally(
-                    writer.tryLocal(List.of(command), bytesFirst, new AwaitedUse()), null);
+            return onRemovedLocally(writer.tryLocal(command), null);
         }
         if (!victim.isDirectory() && leases.covers(other, LeaseMode.WRITE)) {
             filesAhead.beforeChange(call, victim.inode());
@@ -127,7 +128,7 @@ final class NameRemovals {
                     pinsNow
                             ? List.of(writer.issuePin(victim.inode(), true), command)
                             : List.of(command);
-            outcome = writer.tryLocal(commands, bytesFirst, new AwaitedUse());
+            outcome = writer.tryLocal(commands, new AwaitedUse());
             if (outcome != null && pinsNow) {
                 locked.handles.pinned(true);
             }
@@ -166,7 +167,7 @@ final class NameRemovals {
             @Nullable CommandOutcome outcome, @Nullable Attributes lookedUp) {
         InodeId gone = outcome == null ? null : outcome.gone();
         if (gone != null) {
-            writer.runWhenBytesUnneeded(gone, () -> pins.forgetGone(gone));
+            pins.forgetGone(gone);
             noteLastAttributes(gone, lookedUp);
         }
         return outcome;
@@ -248,10 +249,60 @@ final class NameRemovals {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
-        rename(call, command, source, victim);
+        storeAndRename(call, command, source, victim);
         names.onRenamed(source.inode(), newParent, newName);
         if (victim != null && (flags & RenameCommand.EXCHANGE) != 0) {
             names.onRenamed(victim.inode(), oldParent, oldName);
+        }
+    }
+
+    /** A file replaces another one only when its bytes are stored (decision 0125). */
+    private void storeAndRename(
+            Call call, RenameCommand command, Attributes source, @Nullable Attributes victim) {
+        if (victim == null && tryRenameToFreeName(call, command, source)) {
+            return;
+        }
+        if (victim == null || (command.flags() & RenameCommand.NOREPLACE) == 0) {
+            storeIfRegular(call, source);
+        }
+        if (victim != null && (command.flags() & RenameCommand.EXCHANGE) != 0) {
+            storeIfRegular(call, victim);
+        }
+        rename(call, command, source, victim);
+    }
+
+    private void storeIfRegular(Call call, Attributes file) {
+        if (file.isRegular()) {
+            writeBacks.storeWhole(call, file.inode());
+        }
+    }
+
+    /**
+     * Renames a file without a wait for its bytes. Returns false, and changes nothing, when space
+     * is short, or when another mount has taken the name since its lookup.
+     */
+    private boolean tryRenameToFreeName(Call call, RenameCommand asked, Attributes source) {
+        if ((asked.flags() & RenameCommand.EXCHANGE) != 0
+                || !writeBacks.isIncomplete(source.inode())
+                || freeSpace.isShort(call)) {
+            return false;
+        }
+        int flags = asked.flags() | RenameCommand.NOREPLACE;
+        var command =
+                new RenameCommand(
+                        asked.oldParent(),
+                        asked.oldName(),
+                        asked.newParent(),
+                        asked.newName(),
+                        flags);
+        try {
+            rename(call, command, source, null);
+            return true;
+        } catch (FsException e) {
+            if (e.errno() != Errno.EEXIST || flags == asked.flags()) {
+                throw e;
+            }
+            return false;
         }
     }
 
@@ -261,23 +312,14 @@ final class NameRemovals {
         InodeId newParent = command.newParent();
         int flags = command.flags();
         boolean whitesOut = (flags & RenameCommand.WHITEOUT) != 0;
-        boolean plain = (flags & ~RenameCommand.WHITEOUT) == 0;
-        boolean overwrites = victim != null && plain && source.isRegular();
         boolean replaces = (flags & RenameCommand.EXCHANGE) == 0;
         IssuedCommand rename = writer.issue(call.caller(), command);
         boolean same = victim != null && victim.inode().equals(source.inode());
-        Ahead ahead = overwrites && !same ? queueSize(call, source.inode()) : Ahead.NOTHING;
         Attributes taken = replaces && !same ? victim : null;
-        if (!whitesOut
-                && ahead.isQueued
-                && tryRemoveLocally(call, rename, ahead.bytes, taken, oldParent, newParent)
-                        != null) {
+        if (!whitesOut && tryRemoveLocally(call, rename, taken, oldParent, newParent) != null) {
             return;
         }
         call.beforeWait();
-        if (overwrites) {
-            settle(source.inode());
-        }
         List<IssuedCommand> commands = new ArrayList<>(2);
         boolean pinned = replaces && pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(rename);
@@ -322,36 +364,6 @@ final class NameRemovals {
         }
     }
 
-    /**
-     * The renamed file before a rename over an existing name.
-     *
-     * @param isQueued whether its size is at the server, or queued before the rename
-     * @param bytes the file if its bytes must be at the nodes first, else null
-     */
-    private record Ahead(boolean isQueued, @Nullable InodeId bytes) {
-        static final Ahead NOTHING = new Ahead(true, null);
-    }
-
-    /**
-     * Queues the size of a renamed file. The server gets a rename over an existing name only after
-     * the bytes and the size of the file (DESIGN, "Names").
-     */
-    private Ahead queueSize(Call call, InodeId inode) {
-        if (!writer.isEnabled() || states.ifPresent(inode) == null) {
-            return Ahead.NOTHING;
-        }
-        try (FileState state = states.locked(call, inode)) {
-            if (state.isSending()) {
-                // This size does not leave through the queue, so the rename could overtake it.
-                call.beforeWait();
-                state.awaitSent();
-            }
-            InodeId dirty = data.isDirty(inode) ? inode : null;
-            boolean unsent = state.ownedOrNull() != null && state.hasUnsent();
-            return new Ahead(!unsent || writeBacks.tryQueue(state, dirty), dirty);
-        }
-    }
-
     private void learnParent(Attributes moved, InodeId parent) {
         CachedDirectory cached =
                 moved.isDirectory() ? cache.directoryIfPresent(moved.inode()) : null;
@@ -368,18 +380,6 @@ final class NameRemovals {
                 return null;
             }
             throw e;
-        }
-    }
-
-    /** Sends bytes and size of a file before a rename over an existing name (DESIGN, "Names"). */
-    private void settle(InodeId inode) {
-        if (data.isDirty(inode)) {
-            data.flush(inode);
-        }
-        if (states.ifPresent(inode) != null) {
-            try (FileState state = states.locked(inode)) {
-                writeBacks.sendLocked(state);
-            }
         }
     }
 }

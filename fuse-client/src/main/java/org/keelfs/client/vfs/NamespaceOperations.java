@@ -232,7 +232,7 @@ final class NamespaceOperations {
                         new CreateCommand(
                                 parent, name, mode, call.umask(), rdev, link, false, true, 0));
         adoption.beforeChange(call, parent, parent);
-        CommandOutcome local = writer.tryLocal(List.of(command), null, use);
+        CommandOutcome local = writer.tryLocal(List.of(command), use);
         if (local != null) {
             return own(local.inodeOrThrow());
         }

@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.MetadataCache;
@@ -26,6 +27,7 @@ final class OpenOperations {
     private final FilesAhead ahead;
     private final LatestLookups latestLookups;
     private final KeptFiles kept;
+    private final FreeSpace freeSpace;
 
     OpenOperations(
             Leases leases,
@@ -39,7 +41,8 @@ final class OpenOperations {
             AccessTimes accessTimes,
             FilesAhead ahead,
             LatestLookups latestLookups,
-            KeptFiles kept) {
+            KeptFiles kept,
+            FreeSpace freeSpace) {
         this.leases = leases;
         this.cache = cache;
         this.data = data;
@@ -52,6 +55,7 @@ final class OpenOperations {
         this.ahead = ahead;
         this.latestLookups = latestLookups;
         this.kept = kept;
+        this.freeSpace = freeSpace;
     }
 
     /** Whether another mount has removed the last name of a file that is not open here. */
@@ -140,24 +144,43 @@ final class OpenOperations {
     }
 
     /**
-     * close(2): reports lost bytes, and a write-back that fails at the moment. Does not wait for
-     * write-back. The errors stay for fsync(2): a child process closes inherited descriptors at its
-     * end, and ignores the answer.
+     * close(2): reports lost bytes, and a write-back that fails at the moment. Waits for write-back
+     * only when space is short. The errors stay for fsync(2): a child process closes inherited
+     * descriptors at its end, and ignores the answer.
      */
     void flush(Call call, InodeId inode, long handle) {
         FileHandle open = handles.file(handle);
         if (open == null || !open.isWritable()) {
             return;
         }
+        FsException failure = storeIfSpaceIsShort(call, inode);
         try (FileState state = states.locked(call, inode)) {
+            state.closeFailed = failure != null;
             Errno error = state.errors.after(open.errorsSeen);
             if (error != null) {
                 throw state.lostWrite(error);
             }
         }
-        Errno failure = data.failure(inode);
         if (failure != null) {
-            throw new FsException(failure, inode + ": write-back fails, and is tried again");
+            throw failure;
+        }
+    }
+
+    /** Returns why the bytes of the file cannot be stored at the moment, or null. */
+    private @Nullable FsException storeIfSpaceIsShort(Call call, InodeId inode) {
+        Errno failure = data.failure(inode);
+        if (failure != null && failure != Errno.ENOSPC) {
+            return new FsException(failure, inode + ": write-back fails, and is tried again");
+        }
+        if (!data.isDirty(inode) || !freeSpace.isShort(call)) {
+            return null;
+        }
+        call.beforeWait();
+        try {
+            data.flush(inode);
+            return null;
+        } catch (FsException e) {
+            return e;
         }
     }
 

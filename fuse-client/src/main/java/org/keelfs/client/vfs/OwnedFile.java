@@ -155,12 +155,34 @@ final class OwnedFile {
         return unsent.killSuidGid();
     }
 
-    /** Takes all unsent changes. They count as sent from now on. */
-    Unsent take() {
-        Unsent taken = unsent;
+    /**
+     * Takes the unsent changes. They count as sent from now on.
+     *
+     * @param sizeMax bytes; a larger size is cut to this, and stays unsent
+     */
+    Unsent take(long sizeMax) {
+        Unsent all = unsent;
+        Unsent taken = all.withSizeAtMost(sizeMax);
         underWay = taken;
-        unsent = Unsent.NOTHING;
+        unsent = all.size() > sizeMax ? new Unsent(all.size(), 0, 0, 0, false) : Unsent.NOTHING;
         return taken;
+    }
+
+    /** Whether the server does not know a size above this one. */
+    boolean hasUnsentSizeAbove(long bytes) {
+        return unsent.size() > bytes;
+    }
+
+    /**
+     * Dirty bytes were dropped before the return of the lease. The server never gets a size that
+     * covers them.
+     */
+    void onDropped(long storedSize) {
+        if (hasUnsentSizeAbove(storedSize)) {
+            mayHold(size);
+            size = storedSize;
+            unsent = unsent.withSizeAtMost(storedSize);
+        }
     }
 
     /** Takes only the change of setuid and setgid, which must be sent before a chmod. */

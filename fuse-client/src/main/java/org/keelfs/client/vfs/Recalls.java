@@ -184,18 +184,18 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Writes the bytes, then size and times. Returns false when bytes were refused. Throws EIO when
-     * the nodes or the server did not answer, or an outcome is unknown.
+     * Writes the bytes, then size and times. Returns false when refused bytes were dropped. Throws
+     * when the bytes stay: the nodes or the server did not answer, an outcome is unknown, or the
+     * bytes wait for space.
      */
     private boolean flush(InodeId inode) {
         boolean well = true;
         try {
             data.flush(inode);
         } catch (FsException e) {
-            if (!isRefusal(e)) {
+            if (!isRefusal(e) || !tryDrop(inode, e)) {
                 throw e;
             }
-            abandon(inode, e.errno(), e.getMessage());
             well = false;
         }
         try (FileState state = states.locked(inode)) {
@@ -208,6 +208,26 @@ final class Recalls implements RecallTarget {
             states.onError(inode, e.errno());
         }
         return well;
+    }
+
+    /**
+     * Drops refused bytes if a call reports this to their program. So another mount can remove a
+     * file that fills the nodes. After a close(2) without an error the bytes wait for space.
+     */
+    private boolean tryDrop(InodeId inode, FsException refusal) {
+        try (FileState state = states.locked(inode)) {
+            boolean reported = state.closeFailed || state.handles.isOpenForWriting();
+            if (!reported && refusal.errno() != Errno.ESTALE) {
+                return false;
+            }
+            OwnedFile file = state.ownedOrNull();
+            if (file != null) {
+                data.tellAllocatedDelta(inode, file::addAllocated);
+                file.onDropped(data.storedSize(inode));
+            }
+            abandon(inode, refusal.errno(), refusal.getMessage());
+            return true;
+        }
     }
 
     /** A missing answer is no refusal, so nothing is lost. */

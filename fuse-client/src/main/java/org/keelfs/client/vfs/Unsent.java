@@ -21,6 +21,10 @@ record Unsent(long size, long mtimeNs, long atimeNs, long allocatedDelta, boolea
         return new Unsent(size, mtimeNs, accessNs, allocatedDelta, killSuidGid);
     }
 
+    Unsent withSizeAtMost(long sizeMax) {
+        return new Unsent(Math.min(size, sizeMax), mtimeNs, atimeNs, allocatedDelta, killSuidGid);
+    }
+
     Unsent withoutKill() {
         return new Unsent(size, mtimeNs, atimeNs, allocatedDelta, false);
     }

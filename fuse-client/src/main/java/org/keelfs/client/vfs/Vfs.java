@@ -2,7 +2,6 @@ package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -108,7 +107,8 @@ public final class Vfs implements FileSystem {
         this.kept = new KeptFiles(states, pins);
         this.ahead =
                 new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
-        this.opens = newOpenOperations(pins);
+        var freeSpace = new FreeSpace(data, meta::statfsAsync);
+        this.opens = newOpenOperations(pins, freeSpace);
         this.files =
                 new FileOperations(
                         writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
@@ -120,27 +120,15 @@ public final class Vfs implements FileSystem {
         this.removals =
                 new NameRemovals(
                         leases, writer, cache, data, states, pins, names, sizes, adoption, kept,
-                        ahead);
+                        ahead, freeSpace);
         this.xattrs = new XattrOperations(writer, cache, reader);
         this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, adoption);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
-                new CommandSender(
-                        session,
-                        writer,
-                        leases,
-                        leaseReturns,
-                        cache,
-                        this::beginFlush,
-                        data::flush,
-                        states::onLost);
+                new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
     }
 
-    private void beginFlush(Set<InodeId> files) {
-        var _ = data.flushTogether(files);
-    }
-
-    private OpenOperations newOpenOperations(Pins pins) {
+    private OpenOperations newOpenOperations(Pins pins, FreeSpace freeSpace) {
         return new OpenOperations(
                 leases,
                 cache,
@@ -153,7 +141,8 @@ public final class Vfs implements FileSystem {
                 accessTimes,
                 ahead,
                 latestLookups,
-                kept);
+                kept,
+                freeSpace);
     }
 
     private NamespaceOperations newNamespaceOperations(NamespaceClient meta) {

@@ -21,7 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Sends size and times of written files to the metadata server, always after their bytes: when the
- * flusher has stored these, at fsync(2), and before the return of a lease.
+ * flusher has stored these, at fsync(2), and before the return of a lease. A size never covers
+ * bytes that were not stored: these may still be lost, and the file would have zeros for them.
  */
 final class WriteBacks {
     private static final Logger LOG = LoggerFactory.getLogger(WriteBacks.class);
@@ -130,12 +131,18 @@ final class WriteBacks {
             try (FileState state = states.tryLocked(inode)) {
                 if (state == null) {
                     unsent.add(inode);
-                } else if (state.hasUnsent() && !state.isSending() && !tryQueue(state, null)) {
-                    Unsent taken = state.takeUnsent();
-                    state.sending(true);
-                    sent.add(inode);
-                    values.add(taken);
-                    commands.add(command(inode, taken));
+                } else if (state.hasUnsent() && !state.isSending()) {
+                    long sizeMax = data.storedSize(inode);
+                    if (state.hasUnsentSizeAbove(sizeMax)) {
+                        unsent.add(inode);
+                    }
+                    if (!tryQueue(state, sizeMax)) {
+                        Unsent taken = state.takeUnsent(sizeMax);
+                        state.sending(true);
+                        sent.add(inode);
+                        values.add(taken);
+                        commands.add(command(inode, taken));
+                    }
                 }
             }
         }
@@ -148,15 +155,14 @@ final class WriteBacks {
      * Queues the unsent changes behind all earlier commands, if the mount's lease allows it. The
      * caller has locked the state.
      *
-     * @param bytesFirst the inode if its bytes must be at the nodes before the server gets the
-     *     size, else null
+     * @param sizeMax see {@link OwnedFile#take}
      */
-    boolean tryQueue(FileState state, @Nullable InodeId bytesFirst) {
-        Unsent taken = state.takeUnsent();
+    private boolean tryQueue(FileState state, long sizeMax) {
+        Unsent taken = state.takeUnsent(sizeMax);
         List<IssuedCommand> commands = List.of(command(state.inode, taken));
         boolean sent = false;
         try {
-            sent = writer.tryLocal(commands, bytesFirst, new AwaitedUse()) != null;
+            sent = writer.tryLocal(commands, new AwaitedUse()) != null;
         } catch (FsException e) {
             LOG.debug("{}: its size is refused here: {}", state.inode, e.getMessage());
         }
@@ -227,30 +233,80 @@ final class WriteBacks {
         }
     }
 
-    /** The same. The caller has locked the state, and has flushed the bytes if that matters. */
+    /**
+     * The same for a locked state. Stores the bytes first if the size covers dirty ones. The caller
+     * flushes before it takes the lock, so that writers seldom wait for this.
+     */
     void sendLocked(FileState state) {
+        if (state.hasUnsentSizeAbove(data.storedSize(state.inode))) {
+            data.flush(state.inode);
+        }
+        sendAsItIs(state);
+    }
+
+    /**
+     * Prepares the truncation of a locked file. The server needs the old size to drop the chunks
+     * behind the new one. Only bytes that stay are stored first: a truncation makes room.
+     */
+    void sendBeforeResize(FileState state, long newSize) {
+        long stored = data.storedSize(state.inode);
+        if (newSize > stored
+                && (state.hasUnsentSizeAbove(stored) || newSize > state.owned().size())) {
+            data.flush(state.inode);
+        }
+        sendAsItIs(state);
+    }
+
+    private void sendAsItIs(FileState state) {
         state.awaitSent();
-        if (state.ownedOrNull() != null) {
-            data.tellAllocatedDelta(state.inode, state::addAllocated);
-        }
-        if (state.ownedOrNull() == null || !state.hasUnsent()) {
-            return;
-        }
-        if (tryQueue(state, null)) {
-            return;
-        }
-        try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
-            submitLocked(state);
+        if (!tryQueueAll(state)) {
+            try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
+                tell(state, state.takeUnsent(Long.MAX_VALUE));
+            } finally {
+                state.arrived();
+            }
         }
     }
 
-    private void submitLocked(FileState state) {
-        Unsent taken = state.takeUnsent();
-        try {
-            tell(state, taken);
-        } finally {
-            state.arrived();
+    /** Whether nothing of a locked file is left to send. */
+    private boolean tryQueueAll(FileState state) {
+        if (state.ownedOrNull() == null) {
+            return true;
         }
+        data.tellAllocatedDelta(state.inode, state::addAllocated);
+        return !state.hasUnsent() || tryQueue(state, Long.MAX_VALUE);
+    }
+
+    /**
+     * Stores the bytes of a file, and sends its size before all later commands. Throws when the
+     * bytes are not stored. Throws once when earlier bytes were lost and no fsync(2) has said so.
+     */
+    void storeWhole(Call call, InodeId inode) {
+        if (data.isDirty(inode)) {
+            call.beforeWait();
+            data.flush(inode);
+        }
+        if (states.ifPresent(inode) == null) {
+            return;
+        }
+        try (FileState state = states.locked(call, inode)) {
+            if (state.isSending() || data.isDirty(inode) || !tryQueueAll(state)) {
+                call.beforeWait();
+                sendLocked(state);
+            }
+            Errno lost = state.errors.after(state.errors.toldBefore());
+            if (lost != null) {
+                int _ = state.errors.tell();
+                throw state.lostWrite(lost);
+            }
+        }
+    }
+
+    /** Whether the file has bytes that are not stored, or a size that is not sent. */
+    boolean isIncomplete(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        return data.isDirty(inode)
+                || (state != null && (state.hasUnsentChange() || state.errors.hasUnreported()));
     }
 
     private void tell(FileState state, Unsent taken) {

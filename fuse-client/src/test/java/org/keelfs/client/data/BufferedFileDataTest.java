@@ -80,6 +80,19 @@ class BufferedFileDataTest {
     }
 
     @Test
+    void theStoredSizeFollowsAnAppenderThatNeverPauses() {
+        write(0, random(1, 5_000), 0);
+        assertEquals(0, data.storedSize(FILE));
+        data.flush(FILE);
+        assertEquals(Long.MAX_VALUE, data.storedSize(FILE));
+        write(5_000, random(2, 10), 5_000);
+        assertEquals(5_000, data.storedSize(FILE));
+        data.truncate(FILE, 5_010, 0);
+        write(0, random(3, 10), 0);
+        assertEquals(0, data.storedSize(FILE));
+    }
+
+    @Test
     void allocatedSectorsAreCountedOnce() {
         write(0, random(1, 40_960), 0);
         data.flush(FILE);

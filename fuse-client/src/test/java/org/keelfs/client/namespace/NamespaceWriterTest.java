@@ -6,13 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.MessageLite;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
@@ -21,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
+import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
@@ -44,6 +46,8 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 
@@ -54,8 +58,13 @@ class NamespaceWriterTest {
 
     private final OneMountServer server = new OneMountServer();
     private final MetadataCache cache = new MetadataCache(1_000, 1_000);
-    private final Files files = new Files();
-    @AutoClose private final TestSession mount = new TestSession(server, new Losses(), TIMEOUT_MS);
+    private final List<InodeId> lost = new ArrayList<>();
+
+    /** The next SUBMIT stays on its way until this completes. */
+    private final AtomicReference<@Nullable CompletableFuture<?>> delay = new AtomicReference<>();
+
+    @AutoClose
+    private final TestSession mount = new TestSession(this::call, new Losses(), TIMEOUT_MS);
 
     private final MetadataSession session = mount.session;
     private final Leases leases = new Leases(session, TIMEOUT_MS);
@@ -65,27 +74,23 @@ class NamespaceWriterTest {
         @Override
         public void onSessionLost() {
             var _ = leases.onSessionLost();
-            files.lost.addAll(writer.onSessionLost());
+            lost.addAll(writer.onSessionLost());
             cache.clear();
         }
     }
 
-    /** Files of which nothing is dirty; a flush can be held up. */
-    private static final class Files {
-        final CountDownLatch flushing = new CountDownLatch(1);
-        @Nullable CountDownLatch mayFlush;
-        final List<InodeId> lost = new ArrayList<>();
+    private CompletableFuture<RpcReply> call(
+            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        CompletableFuture<?> until = method == RpcMethod.SUBMIT ? delay.getAndSet(null) : null;
+        return until == null
+                ? server.call(method, body, payload, timeoutMs)
+                : until.thenCompose(_ -> server.call(method, body, payload, timeoutMs));
+    }
 
-        void flush(InodeId file) {
-            flushing.countDown();
-            try {
-                if (mayFlush != null) {
-                    mayFlush.await();
-                }
-            } catch (InterruptedException e) {
-                throw new IllegalStateException(e);
-            }
-        }
+    private CompletableFuture<Boolean> delayNextSubmit() {
+        var arrives = new CompletableFuture<Boolean>();
+        delay.set(arrives);
+        return arrives;
     }
 
     @BeforeEach
@@ -94,15 +99,7 @@ class NamespaceWriterTest {
         writer = new NamespaceWriter(session, leases, cache, Clock.SYSTEM, true, TIMEOUT_MS);
         var returns = new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept());
         mount.threads.execute(
-                new CommandSender(
-                        session,
-                        writer,
-                        leases,
-                        returns,
-                        cache,
-                        _ -> {},
-                        files::flush,
-                        files.lost::add));
+                new CommandSender(session, writer, leases, returns, cache, lost::add));
         own();
     }
 
@@ -138,26 +135,26 @@ class NamespaceWriterTest {
         return new IssuedCommand(Caller.ROOT, 5, command);
     }
 
-    private @Nullable InodeId make(String name, @Nullable InodeId waitsFor) {
-        CommandOutcome outcome = writer.tryLocal(List.of(create(name)), waitsFor, new AwaitedUse());
+    private @Nullable InodeId make(String name) {
+        CommandOutcome outcome = writer.tryLocal(List.of(create(name)), new AwaitedUse());
         return outcome == null ? null : outcome.inodeOrThrow().inode();
     }
 
     @Test
     void whatIsAnsweredHereComesToTheServerWithTheSameOutcome() {
-        InodeId made = make("f", null);
+        InodeId made = make("f");
         assertNotNull(made);
         assertNotNull(writer.tryLocal(chmod(made, 0600)));
         writer.drain();
         assertEquals(List.of(), writer.unsent());
         assertEquals(2, server.applied().size());
-        assertEquals(List.of(), files.lost);
+        assertEquals(List.of(), lost);
     }
 
     @Test
     void whoGivesALeaseBackWaitsForTheCommandThatIsBeingDecidedUnderIt() throws Exception {
         CachedDirectory root = cache.directory(InodeId.ROOT);
-        var decided = new Thread(() -> assertNotNull(make("f", null)));
+        var decided = new Thread(() -> assertNotNull(make("f")));
         var atServer = new CompletableFuture<Integer>();
         var recalled =
                 new Thread(
@@ -185,47 +182,47 @@ class NamespaceWriterTest {
     /** A mount that makes many files returns old leases all the time. */
     @Test
     void aLeaseGoesBackWithoutCommandsThatDoNotConcernIt() {
-        InodeId old = make("old", null);
+        InodeId old = make("old");
         assertNotNull(old);
         writer.drain();
-        files.mayFlush = new CountDownLatch(1);
-        assertNotNull(make("new", old));
+        var arrives = delayNextSubmit();
+        assertNotNull(make("new"));
         writer.awaitDecided(old);
         assertEquals(1, server.applied().size());
-        files.mayFlush.countDown();
+        arrives.complete(true);
     }
 
     @Test
     void whatALostSessionHadAnsweredNeverReachesTheNextOne() {
-        InodeId first = make("first", null);
+        InodeId first = make("first");
         assertNotNull(first);
         writer.drain();
-        files.mayFlush = new CountDownLatch(1);
-        InodeId second = make("second", first);
+        var arrives = delayNextSubmit();
+        InodeId second = make("second");
         assertNotNull(second);
-        await().until(() -> files.flushing.getCount() == 0);
+        await().until(() -> delay.get() == null);
         long before = session.id();
         server.evict();
         // So it learns of the eviction.
         var batch = List.of(CommandCodec.encode(create("refused")));
         assertThrows(FsException.class, () -> session.submit(batch, _ -> {}));
         assertEquals(before + 2, session.id());
-        files.mayFlush.countDown();
-        assertTrue(files.lost.contains(second), "fsync(2) reports it");
+        arrives.complete(true);
+        assertTrue(lost.contains(second), "fsync(2) reports it");
         own();
-        assertNotNull(make("third", null));
+        assertNotNull(make("third"));
         writer.drain();
         assertEquals(2, server.applied().size(), "commands applied at the server");
     }
 
     @Test
     void aFullQueueLetsTheServerDecide() {
-        InodeId made = make("f", null);
+        InodeId made = make("f");
         assertNotNull(made);
         writer.drain();
-        // Nothing is sent as long as the bytes of the file are on their way.
-        files.mayFlush = new CountDownLatch(1);
-        InodeId held = make("held", made);
+        // Nothing more is sent as long as a batch is on its way.
+        var arrives = delayNextSubmit();
+        InodeId held = make("held");
         assertNotNull(held);
         assertEquals(Set.of(InodeId.ROOT, held), Set.copyOf(writer.unsent()));
         int taken = 0;
@@ -233,7 +230,7 @@ class NamespaceWriterTest {
                 && writer.tryLocal(chmod(made, taken & 0777)) != null) {
             taken++;
         }
-        files.mayFlush.countDown();
+        arrives.complete(true);
         writer.drain();
         assertTrue(
                 taken <= CommandQueue.COMMANDS_MAX + CommandQueue.BATCH_COMMANDS_MAX,

@@ -68,7 +68,8 @@ public final class OneMountServer implements RpcCaller {
         return List.copyOf(applied);
     }
 
-    synchronized Attributes attributes(InodeId inode) {
+    /** The attributes that the server has. */
+    public synchronized Attributes attributes(InodeId inode) {
         return Objects.requireNonNull(tables.inode(inode)).attributes();
     }
 

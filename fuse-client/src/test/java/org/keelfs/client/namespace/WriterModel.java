@@ -14,7 +14,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
@@ -29,7 +28,6 @@ import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CommandQueue.Batch;
 import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
-import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
@@ -37,11 +35,9 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.PinCommand;
-import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
-import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.XattrRow;
 import org.keelfs.tables.StoredTables;
@@ -61,10 +57,6 @@ final class WriterModel {
         NO_DRAIN_AT_RECALL,
         /** The cache outlives the lease. */
         CACHE_KEPT_AT_RECALL,
-        /** A rename over a name does not wait for the bytes of the renamed file. */
-        BYTES_LATE,
-        /** The bytes of a removed file are dropped while a rename still waits for them. */
-        ABANDONED_EARLY,
         /** One command of a batch is lost. */
         LOST_MIDDLE,
         /** A command that the server decides overtakes those answered before. */
@@ -97,8 +89,6 @@ final class WriterModel {
     private int atServer;
     private final MetadataCache cache = new MetadataCache(100_000, 10_000);
     private final Map<InodeId, LeaseMode> leases = new HashMap<>();
-    private final Set<InodeId> dirty = new HashSet<>();
-    private final Set<InodeId> abandoned = new HashSet<>();
     private final CommandQueue<IssuedCommand> queue = new CommandQueue<>();
     private final LocalCommands local;
     long now = 1_000;
@@ -139,11 +129,7 @@ final class WriterModel {
     /** A program's call: decided here if possible, else by the server. */
     void call(NamespaceCommand<?> command, Caller caller) {
         IssuedCommand issued = new IssuedCommand(caller, ++now, command);
-        InodeId renamed = overwrittenBy(command);
-        InodeId bytesFirst = renamed != null && dirty.contains(renamed) ? renamed : null;
-        InodeId victim = victimOf(command);
-        List<CommandOutcome> outcomes =
-                local.run(List.of(issued), fault == Fault.BYTES_LATE ? null : bytesFirst, now);
+        List<CommandOutcome> outcomes = local.run(List.of(issued), now);
         if (outcomes != null) {
             CommandOutcome outcome = outcomes.getFirst();
             CommandOutcome expected = show(MOUNT, issued);
@@ -154,22 +140,18 @@ final class WriterModel {
                 decidedHere++;
                 answered.add(new Done(MOUNT, issued));
                 onDecided(command, outcome);
-                if (victim != null && shown.inode(victim) == null) {
-                    abandon(victim);
-                }
             } else {
                 refusedHere++;
             }
             return;
         }
-        byServer(new IssuedCommand(caller, now, unnumbered(command)), bytesFirst);
+        byServer(new IssuedCommand(caller, now, unnumbered(command)));
     }
 
-    private void byServer(IssuedCommand issued, @Nullable InodeId bytesFirst) {
+    private void byServer(IssuedCommand issued) {
         if (fault != Fault.NO_DRAIN_BEFORE_SUBMIT) {
             drain();
         }
-        dirty.remove(bytesFirst);
         NamespaceCommand<?> command = issued.command();
         Set<InodeId> touched = touched(server, command);
         touched.forEach(cache::forget);
@@ -195,39 +177,9 @@ final class WriterModel {
         return command instanceof CreateCommand create ? create.withInode(0) : command;
     }
 
-    private @Nullable InodeId victimOf(NamespaceCommand<?> command) {
-        EntryRow entry =
-                switch (command) {
-                    case UnlinkCommand c -> shown.entry(c.parent(), c.name());
-                    case RenameCommand c -> shown.entry(c.newParent(), c.newName());
-                    default -> null;
-                };
-        return entry == null ? null : entry.inode();
-    }
-
-    /** Nobody here can reach the file any more. */
-    private void abandon(InodeId file) {
-        if (fault == Fault.ABANDONED_EARLY || !queue.isWaitedFor(file)) {
-            abandoned.add(file);
-        }
-    }
-
-    /** The file that a rename puts over another name. */
-    private @Nullable InodeId overwrittenBy(NamespaceCommand<?> command) {
-        if (!(command instanceof RenameCommand rename) || rename.flags() != 0) {
-            return null;
-        }
-        EntryRow source = shown.entry(rename.oldParent(), rename.oldName());
-        EntryRow victim = shown.entry(rename.newParent(), rename.newName());
-        return source != null && victim != null ? source.inode() : null;
-    }
-
     private void onDecided(NamespaceCommand<?> command, CommandOutcome outcome) {
         if (command instanceof CreateCommand && outcome.inode() != null) {
             leases.put(outcome.inode().inode(), LeaseMode.WRITE);
-            if (outcome.inode().isRegular() && random.nextBoolean()) {
-                dirty.add(outcome.inode().inode());
-            }
         }
     }
 
@@ -344,13 +296,6 @@ final class WriterModel {
     }
 
     private void deliver(Batch<IssuedCommand> batch) {
-        for (InodeId file : batch.flushes()) {
-            check(
-                    server.inode(file) != null || EarlyChunks.areAllowed(server, MOUNT, file),
-                    "bytes of a file that can get no chunks");
-            check(!abandoned.contains(file), "bytes were dropped that a name waits for");
-            dirty.remove(file);
-        }
         List<Item<IssuedCommand>> items = new ArrayList<>(batch.items());
         if (fault == Fault.REVERSED_BATCH) {
             Collections.reverse(items);
@@ -360,7 +305,6 @@ final class WriterModel {
         }
         for (Item<IssuedCommand> item : items) {
             IssuedCommand issued = item.payload();
-            checkBytes(issued.command());
             CommandOutcome outcome = issued.command().run(server, origin(MOUNT, issued));
             check(
                     LocalCommands.isAsExpected(item.expected(), outcome),
@@ -368,16 +312,6 @@ final class WriterModel {
             atServer++;
         }
         queue.onAnswered(batch);
-    }
-
-    /** A name that had bytes never gets a file without its own. */
-    private void checkBytes(NamespaceCommand<?> command) {
-        if (command instanceof RenameCommand rename && rename.flags() == 0) {
-            EntryRow source = server.entry(rename.oldParent(), rename.oldName());
-            boolean replaces = server.entry(rename.newParent(), rename.newName()) != null;
-            boolean early = source != null && replaces && dirty.contains(source.inode());
-            check(!early, "renamed over a name before its bytes: " + source);
-        }
     }
 
     /** The mount is killed: what is at the server is what programs did, up to some point. */

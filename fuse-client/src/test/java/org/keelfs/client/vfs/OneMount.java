@@ -73,7 +73,7 @@ final class OneMount implements AutoCloseable {
                             } else if (type == int.class) {
                                 return 0;
                             } else if (type == long.class) {
-                                return 0L;
+                                return method.getName().equals("storedSize") ? Long.MAX_VALUE : 0L;
                             }
                             return type == List.class ? List.of() : null;
                         });

@@ -324,9 +324,11 @@ final class RoundTripsTest {
                 cluster.shell(grown.formatted(cluster.mount(2)), SHELL).orThrow().strip());
     }
 
-    /** As rsync, dpkg and editors do. One by one, each file takes two calls of the server. */
+    /**
+     * As rsync and editors do. Each rename waits for a layout, but not for SUBMIT (decision 0125).
+     */
     @Test
-    void filesThatReplaceOthersAreStoredTogether() throws IOException {
+    void aFileThatReplacesAnotherAsksTheServerOnce() throws IOException {
         cluster.shell("mkdir saved && touch saved/{1..200} && sync saved", SHELL).orThrow();
         Path saved = cluster.mount(1).resolve("saved");
         double before = metadataCalls();
@@ -336,7 +338,7 @@ final class RoundTripsTest {
         }
         cluster.shell("sync saved", SHELL).orThrow();
         double calls = (metadataCalls() - before) / 200;
-        assertTrue(calls < OTHERS, calls + " calls for each file");
+        assertTrue(calls < 1 + OTHERS, calls + " calls for each file");
         assertEquals(
                 "200 hello",
                 cluster.shell("cat '%s'/saved/* | uniq -c".formatted(cluster.mount(2)), SHELL)
