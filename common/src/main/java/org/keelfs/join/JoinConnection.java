@@ -4,6 +4,7 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -20,6 +21,7 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.PresentCertificate;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.FieldLimits;
 
 /**
  * A connection of a machine that joins: TLS 1.3, in which only the server has a certificate. Each
@@ -112,8 +114,14 @@ public final class JoinConnection implements AutoCloseable {
         if (length < 0 || length > MESSAGE_BYTES_MAX) {
             throw new IOException("a message of " + Integer.toUnsignedString(length) + " bytes");
         }
-        byte[] bytes = new byte[length];
-        in.readFully(bytes);
+        // The memory grows with the bytes that arrive.
+        byte[] bytes = in.readNBytes(length);
+        if (bytes.length < length) {
+            throw new EOFException("the connection ended within a message");
+        }
+        if (!socket.getUseClientMode()) {
+            long _ = FieldLimits.check(bytes, parser);
+        }
         return parser.parseFrom(bytes);
     }
 

@@ -45,7 +45,7 @@ public record CreateCommand(
     static final int LINK_COUNT_MAX = Integer.MAX_VALUE;
 
     /** PATH_MAX of limits.h without its NUL. */
-    private static final int TARGET_BYTES_MAX = 4095;
+    public static final int TARGET_BYTES_MAX = 4095;
 
     /** An inode with this mode, without a target, and with the device number 0. */
     public static CreateCommand of(InodeId parent, Name name, int mode) {

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
+import org.keelfs.base.Strangers;
 import org.keelfs.security.tls.PeerIdentity;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -18,23 +20,35 @@ final class Acceptor {
     private final RpcAuthority authority;
     private final RpcHandler handler;
     private final Set<Channel> connections = ConcurrentHashMap.newKeySet();
+    private final Strangers<Channel> strangers;
     private volatile boolean closed;
 
     Acceptor(RpcTransport transport, RpcAuthority authority, RpcHandler handler) {
         this.transport = transport;
         this.authority = authority;
         this.handler = handler;
+        this.strangers = new Strangers<>(transport.budgets().strangersMax());
     }
 
     Greeting greetingOf(Channel channel) {
         connections.add(channel);
-        var _ = channel.closeFuture().addListener(_ -> connections.remove(channel));
+        Channel displaced = strangers.add(channel, hostOf(channel));
+        if (displaced != null) {
+            var _ = displaced.close();
+        }
+        var _ =
+                channel.closeFuture()
+                        .addListener(
+                                _ -> {
+                                    connections.remove(channel);
+                                    strangers.remove(channel);
+                                });
         if (closed) {
             var _ = channel.close();
         }
         return new Greeting(
                 transport.config().connectTimeoutMs(),
-                this::refusal,
+                identity -> admit(channel, identity),
                 (_, identity) -> new Link(transport, channel, identity, authority, handler),
                 new Greeting.Outcome() {
                     @Override
@@ -65,6 +79,22 @@ final class Acceptor {
         return channel.remoteAddress() instanceof InetSocketAddress address
                 ? address.getHostString()
                 : String.valueOf(channel.remoteAddress());
+    }
+
+    /** Returns why the peer is refused, or null. The connection counts for the peer from now on. */
+    private @Nullable String admit(Channel channel, PeerIdentity identity) {
+        String refusal = refusal(identity);
+        if (refusal != null) {
+            return refusal;
+        }
+        FairBudget budget = transport.budgets().connections();
+        String subject = identity.subject();
+        if (!budget.take(subject, 1)) {
+            return identity.commonName() + " has too many connections to this server";
+        }
+        strangers.remove(channel);
+        var _ = channel.closeFuture().addListener(_ -> budget.giveBack(subject, 1));
+        return null;
     }
 
     private @Nullable String refusal(PeerIdentity identity) {

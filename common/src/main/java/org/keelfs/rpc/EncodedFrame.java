@@ -20,6 +20,7 @@ final class EncodedFrame {
     private final ByteBuf prefix;
     private final ByteBuf[] payload;
     private final int length;
+    private @Nullable Runnable whenGone;
 
     private EncodedFrame(ByteBuf prefix, ByteBuf[] payload, int length) {
         this.prefix = prefix;
@@ -90,15 +91,27 @@ final class EncodedFrame {
         return length;
     }
 
+    /** Sets an action for the moment in which the body is in the socket, or is dropped. */
+    void whenGone(Runnable action) {
+        whenGone = action;
+    }
+
     /** Writes the frame to the channel without a flush. On the channel's event loop. */
     void writeTo(Channel channel) {
-        var _ = channel.write(prefix, channel.voidPromise());
+        Runnable action = whenGone;
+        var _ =
+                action == null
+                        ? channel.write(prefix, channel.voidPromise())
+                        : channel.write(prefix).addListener(_ -> action.run());
         for (ByteBuf piece : payload) {
             var _ = channel.write(piece, channel.voidPromise());
         }
     }
 
     void release() {
+        if (whenGone != null) {
+            whenGone.run();
+        }
         prefix.release();
         for (ByteBuf piece : payload) {
             piece.release();

@@ -5,6 +5,7 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.GarbledFrameException;
@@ -35,9 +36,9 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private static final int GROWTH = 20;
 
     private final BufferPool pool;
-    private final UnfinishedFrames unfinished;
+    private final FairBudget unfinished;
 
-    /** Fingerprint of the peer's certificate, or null before the greeting. */
+    /** Subject of the peer's certificate, or null before the greeting. */
     private @Nullable String peer;
 
     private int lengthBytesSeen;
@@ -47,14 +48,14 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private int checksOfFrame;
     private boolean skipping;
 
-    FrameDecoder(BufferPool pool, UnfinishedFrames unfinished) {
+    FrameDecoder(BufferPool pool, FairBudget unfinished) {
         this.pool = pool;
         this.unfinished = unfinished;
     }
 
     /** Allows frames of every length that {@link FrameCodec} allows. */
-    void onGreeted(String fingerprint) {
-        peer = fingerprint;
+    void onGreeted(String subject) {
+        peer = subject;
     }
 
     /** Skips the rest of the stream, until the channel is closed. */

@@ -142,7 +142,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
             throw new GarbledFrameException("no greeting");
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
-            fail(ctx, RpcStatus.REFUSED, "the peer refuses: " + hello.getError());
+            fail(ctx, RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
         } else if (hello.getVersion() != VERSION) {
             fail(
                     ctx,

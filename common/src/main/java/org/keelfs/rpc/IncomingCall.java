@@ -1,19 +1,25 @@
 package org.keelfs.rpc;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import org.keelfs.base.FairBudget;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.wire.FieldLimits;
 import org.keelfs.wire.FrameCodec;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A received call. Any thread may answer it. Immutable but for its two flags. */
+/** A received call. Any thread may answer it. Thread-safe. */
 final class IncomingCall implements RpcRequest {
     private static final Logger LOG = LoggerFactory.getLogger(IncomingCall.class);
+
+    /** Heap for a call that waits, beside its message. */
+    private static final int CALL_BYTES = 1_024;
 
     private final Link link;
     private final long id;
@@ -24,6 +30,9 @@ final class IncomingCall implements RpcRequest {
     private final int frameLength;
     private final AtomicBoolean answered = new AtomicBoolean();
     private volatile boolean cancelled;
+
+    /** What this call has taken of {@link PeerBudgets#requests}. */
+    private final AtomicLong heapBytes = new AtomicLong();
 
     IncomingCall(
             Link link,
@@ -62,11 +71,23 @@ final class IncomingCall implements RpcRequest {
     @Override
     public <M extends MessageLite> M decode(Parser<M> parser) {
         try {
+            if (link.isChecked()) {
+                reserve(CALL_BYTES + FieldLimits.check(body, parser));
+            }
             return parser.parseFrom(body);
-        } catch (InvalidProtocolBufferException e) {
-            throw new RpcException(
-                    RpcStatus.REFUSED, "garbled body of " + method + ": " + e.getMessage());
+        } catch (IOException e) {
+            throw new RpcException(RpcStatus.REFUSED, "bad " + method + ": " + e.getMessage());
         }
+    }
+
+    /**
+     * The answer gives the bytes back. The end of the connection does not: the call may wait on.
+     */
+    private void reserve(long bytes) {
+        if (!link.budgets().requests().take(link.subject(), bytes)) {
+            throw new RpcException(RpcStatus.BUSY, "too many calls of this certificate wait");
+        }
+        heapBytes.addAndGet(bytes);
     }
 
     @Override
@@ -100,6 +121,16 @@ final class IncomingCall implements RpcRequest {
             link.abandon(this);
             return;
         }
+        // Thousands of short calls may wait, and then get long answers at once.
+        int bytes = link.isChecked() ? reply.getSerializedSize() : 0;
+        FairBudget replies = link.budgets().replies();
+        if (bytes > 0 && !replies.take(link.subject(), bytes)) {
+            EncodedFrame.releaseAll(pieces);
+            link.close("the peer does not read its answers");
+            link.abandon(this);
+            return;
+        }
+        Runnable giveBack = () -> replies.giveBack(link.subject(), bytes);
         var header =
                 RpcHeader.newBuilder()
                         .setKind(RpcHeader.Kind.REPLY)
@@ -112,6 +143,15 @@ final class IncomingCall implements RpcRequest {
         } catch (RpcException e) {
             LOG.error("the answer to {} of {} cannot be sent: {}", method, link, e.getMessage());
             frame = failure(e.status(), e.getMessage());
+        } catch (OutOfMemoryError e) {
+            // Direct memory is short while peers hold it. The server's own state is whole.
+            giveBack.run();
+            link.close("there is no memory for an answer");
+            link.abandon(this);
+            return;
+        }
+        if (bytes > 0) {
+            frame.whenGone(giveBack);
         }
         link.answer(this, frame);
     }
@@ -138,9 +178,7 @@ final class IncomingCall implements RpcRequest {
                         .setKind(RpcHeader.Kind.REPLY)
                         .setId(id)
                         .setStatus(status.ordinal())
-                        .setError(
-                                text.substring(
-                                        0, Math.min(text.length(), FrameCodec.ERROR_CHARS_MAX)))
+                        .setError(FrameCodec.shortened(text))
                         .build();
         return EncodedFrame.of(link.allocator(), header);
     }
@@ -151,6 +189,10 @@ final class IncomingCall implements RpcRequest {
             return false;
         }
         payload.release();
+        long bytes = heapBytes.getAndSet(0);
+        if (bytes > 0) {
+            link.budgets().requests().giveBack(link.subject(), bytes);
+        }
         return true;
     }
 }

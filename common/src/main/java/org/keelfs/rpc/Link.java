@@ -57,6 +57,9 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
      */
     private static final int UNREAD_FACTOR = 2;
 
+    /** A peer is answered BUSY before its share for replies is used up. Running calls need this. */
+    private static final int REPLIES_RESERVE_BYTES = 2 * FrameCodec.FRAME_BYTES_MAX;
+
     private final Channel channel;
     private final RpcConfig config;
     private final RpcStatistics statistics;
@@ -67,6 +70,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     private final RpcAuthority authority;
     private final RpcHandler handler;
     private final ThrottledLog log;
+    private final PeerBudgets budgets;
+    private final boolean checked;
 
     private final CallFactory outgoing;
     private final AtomicLong replyBytes = new AtomicLong();
@@ -102,7 +107,9 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         this.handler = handler;
         this.decoder = channel.pipeline().get(FrameDecoder.class);
         this.log = transport.peerLog();
-        decoder.onGreeted(identity.fingerprint());
+        this.budgets = transport.budgets();
+        this.checked = transport.checks(identity.role());
+        decoder.onGreeted(identity.subject());
         transport.revocations().onUp(this);
     }
 
@@ -110,6 +117,15 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     ByteBufAllocator allocator() {
         return channel.alloc();
+    }
+
+    PeerBudgets budgets() {
+        return budgets;
+    }
+
+    /** {@link RpcTransport#checks}. */
+    boolean isChecked() {
+        return checked;
     }
 
     boolean isClosed() {
@@ -392,7 +408,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
                 || (statistics.unansweredBytes() > config.incomingTotalBytesMax()
                         && incomingBytes > 0)
                 || incoming.size() + ready.size() >= config.incomingCallsMax()
-                || replyBytes.get() > config.replyBytesMax();
+                || replyBytes.get() > config.replyBytesMax()
+                || (checked && !budgets.replies().hasRoom(subject, REPLIES_RESERVE_BYTES));
     }
 
     /**
@@ -424,14 +441,17 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         }
         if (header.getStatus() == RpcStatus.OK.ordinal()) {
             call.complete(
-                    new RpcReply(ByteBuffer.wrap(bodyOf(bytes, frame)), payloadOf(bytes, frame)));
+                    new RpcReply(
+                            ByteBuffer.wrap(bodyOf(bytes, frame)),
+                            payloadOf(bytes, frame),
+                            checked));
             return;
         }
         int status = header.getStatus();
         if (status < 0 || status >= RpcStatus.values().length) {
             throw new GarbledFrameException("reply with status " + status);
         }
-        call.fail(RpcStatus.values()[status], header.getError());
+        call.fail(RpcStatus.values()[status], FrameCodec.errorOf(header));
     }
 
     private void onCancel(long id) {

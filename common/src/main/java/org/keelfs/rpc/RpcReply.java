@@ -1,10 +1,11 @@
 package org.keelfs.rpc;
 
-import com.google.protobuf.InvalidProtocolBufferException;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.wire.FieldLimits;
 
 /**
  * The OK answer to a call. The reply holds one count of the payload: the receiver of the reply
@@ -12,13 +13,22 @@ import org.keelfs.buffer.PayloadBuffer;
  *
  * @param body encoded protobuf message
  * @param payload raw bytes behind the body, or length 0
+ * @param checked whether the body has to pass {@link FieldLimits}; it is a whole array then
  */
-public record RpcReply(ByteBuffer body, PayloadBuffer payload) {
+public record RpcReply(ByteBuffer body, PayloadBuffer payload, boolean checked) {
+    /** A reply of a peer that is trusted. */
+    public RpcReply(ByteBuffer body, PayloadBuffer payload) {
+        this(body, payload, false);
+    }
+
     /** The body as a message. Throws FAILED when the bytes are garbled. */
     public <M extends MessageLite> M decode(Parser<M> parser) {
         try {
+            if (checked) {
+                long _ = FieldLimits.check(body.array(), parser);
+            }
             return parser.parseFrom(body.duplicate());
-        } catch (InvalidProtocolBufferException e) {
+        } catch (IOException e) {
             throw new RpcException(RpcStatus.FAILED, "garbled reply body: " + e.getMessage());
         }
     }

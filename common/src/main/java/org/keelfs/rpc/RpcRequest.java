@@ -13,7 +13,12 @@ import org.keelfs.security.tls.Role;
 public interface RpcRequest {
     RpcMethod method();
 
-    /** The body; throws {@link RpcException} with REFUSED when it is garbled. */
+    /**
+     * The body.
+     *
+     * @throws RpcException REFUSED when the body is garbled or beyond the limits of its fields,
+     *     BUSY when the caller's other calls take too much memory
+     */
     <M extends MessageLite> M decode(Parser<M> parser);
 
     /** Raw bytes behind the body. */

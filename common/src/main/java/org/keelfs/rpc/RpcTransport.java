@@ -23,7 +23,6 @@ import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
-import io.netty.util.internal.PlatformDependent;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.util.Map;
@@ -96,9 +95,10 @@ public final class RpcTransport implements AutoCloseable {
     private final ByteBufAllocator allocator;
     private final BufferPool receivePool = new BufferPool("received frames", RECEIVE_POOL_BYTES);
 
-    /** Half of the direct memory. The other half is for complete frames. */
-    private final UnfinishedFrames unfinishedFrames =
-            new UnfinishedFrames(PlatformDependent.estimateMaxDirectMemory() / 2);
+    private final PeerBudgets budgets;
+
+    /** Whether this process is a storage node or a metadata server. */
+    private final boolean serves;
 
     private final Revocations revocations = new Revocations();
     private final ThrottledLog peerLog = new ThrottledLog(LOG::warn);
@@ -112,6 +112,13 @@ public final class RpcTransport implements AutoCloseable {
      * @throws IOException when the certificate cannot be used
      */
     public RpcTransport(TlsIdentity identity, RpcConfig config) throws IOException {
+        this(identity, config, PeerBudgets.ofThisProcess());
+    }
+
+    RpcTransport(TlsIdentity identity, RpcConfig config, PeerBudgets budgets) throws IOException {
+        Role role = identity.self().role();
+        this.serves = role == Role.NODE || role == Role.METADATA;
+        this.budgets = budgets;
         this.config = config;
         this.tls = TlsContexts.of(identity);
         this.certificateUntilMs = identity.certificate().getNotAfter().getTime();
@@ -214,7 +221,19 @@ public final class RpcTransport implements AutoCloseable {
 
     /** Memory of incomplete frames, bytes. */
     long unfinishedBytes() {
-        return unfinishedFrames.total();
+        return budgets.unfinishedFrames().total();
+    }
+
+    PeerBudgets budgets() {
+        return budgets;
+    }
+
+    /**
+     * Whether messages of a peer are checked against their limits. Servers check all peers but the
+     * metadata server, whose orders they carry out anyway.
+     */
+    boolean checks(Role peer) {
+        return serves && peer != Role.METADATA;
     }
 
     /**
@@ -299,7 +318,8 @@ public final class RpcTransport implements AutoCloseable {
                         AdaptiveRecvByteBufAllocator.DEFAULT_INITIAL,
                         READ_BYTES_MAX);
         channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
-        channel.pipeline().addLast(ssl, new FrameDecoder(receivePool, unfinishedFrames), greeting);
+        channel.pipeline()
+                .addLast(ssl, new FrameDecoder(receivePool, budgets.unfinishedFrames()), greeting);
     }
 
     /**

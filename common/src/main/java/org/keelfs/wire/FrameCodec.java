@@ -6,6 +6,7 @@ import com.google.protobuf.MessageLite;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
 /**
@@ -118,6 +119,16 @@ public final class FrameCodec {
         }
         int payloadOffset = bodyOffset + bodyLength;
         return new Frame(header, bodyOffset, bodyLength, payloadOffset, total - payloadOffset);
+    }
+
+    /** The error text of a peer, short and printable. */
+    public static String errorOf(RpcHeader header) {
+        return Printable.of(shortened(header.getError()));
+    }
+
+    /** The part of an error text that may be sent. */
+    public static String shortened(String error) {
+        return error.substring(0, Math.min(error.length(), ERROR_CHARS_MAX));
     }
 
     private static RpcHeader header(ByteBuffer bytes) throws GarbledFrameException {

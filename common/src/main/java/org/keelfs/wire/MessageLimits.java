@@ -3,11 +3,11 @@ package org.keelfs.wire;
 import org.keelfs.model.Payload;
 
 /**
- * Limits of what one message carries. Senders split by these numbers and receivers refuse more. So
- * every message and every answer fits a frame ({@link FrameCodec#FRAME_BYTES_MAX}).
+ * Limits of what one message carries, for the code that splits or counts by them. So every message
+ * and every answer fits a frame ({@link FrameCodec#FRAME_BYTES_MAX}).
  *
- * <p>{@code MessageLimitsTest} has the table of all repeated fields with their limits. The test
- * computes the longest message of each kind, and fails when a new field has no limit.
+ * <p>The limits that a server enforces are options of the fields ({@link FieldLimits}). {@code
+ * MessageLimitsTest} compares both, and fails when a new field has no limit.
  */
 public final class MessageLimits {
     /**
@@ -18,9 +18,6 @@ public final class MessageLimits {
 
     /** Chunk indexes that one LAYOUT may find, for all its wants together; 10 bytes each. */
     public static final int FOUND_CHUNKS_MAX = 1_024;
-
-    /** Bytes of a chunk's wrapped data key. Today's keys have 61. */
-    public static final int WRAPPED_KEY_BYTES_MAX = 128;
 
     /**
      * Chunks with a hint in one RETURN_LEASE, about 45 bytes each. A chunk without a hint costs its
@@ -77,8 +74,11 @@ public final class MessageLimits {
     /** Replicas of a chunk. Beyond seven a quorum waits for more nodes than fail together. */
     public static final int REPLICAS_MAX = 7;
 
-    /** Bytes of a node's name, host, rack and machine, each. */
-    public static final int NODE_TEXT_BYTES_MAX = 255;
+    /** Storage nodes that are not removed. Each takes up to 1.3 kB of an answer to STATUS. */
+    public static final int NODES_MAX = 1_000;
+
+    /** Volumes of a cluster. Each takes up to 1.3 kB of their list. */
+    public static final int VOLUMES_MAX = 1_000;
 
     /**
      * Starts that a store records while it cannot register; 8 bytes each. One start a minute fills
@@ -91,9 +91,6 @@ public final class MessageLimits {
 
     /** Bytes of a path or a detail in a finding of FSCK, each. */
     public static final int FINDING_TEXT_BYTES_MAX = 4_095;
-
-    /** Bytes of a volume's keyring. Today's have 96. */
-    public static final int KEYRING_BYTES_MAX = 1_024;
 
     /** Storage nodes of one machine that join together: one for each disk. */
     public static final int JOINING_NODES_MAX = 64;
@@ -116,11 +113,11 @@ public final class MessageLimits {
     /** Waits that a mount reports with each renewal. */
     public static final int REPORTED_WAITS_MAX = 4;
 
-    /** Bytes of a text in what a mount reports, each. */
-    public static final int REPORT_TEXT_BYTES_MAX = 1_023;
-
     /** Mounts of one answer to STATUS; up to 13 kB each, usually 300 bytes. */
     public static final int MOUNTS_SHOWN_MAX = 256;
+
+    /** Bytes of these mounts together. */
+    public static final int MOUNTS_SHOWN_BYTES_MAX = 1 << 20;
 
     /** Leases and locks of one answer to EXPLAIN. */
     public static final int BLOCKERS_MAX = 256;

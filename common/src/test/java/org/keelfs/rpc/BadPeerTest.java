@@ -12,6 +12,7 @@ import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -31,10 +32,12 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.FairBudget;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FrameCodec;
+import org.keelfs.wire.proto.MetadataProto.ForceRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
@@ -50,6 +53,7 @@ class BadPeerTest {
 
     @TempDir Path directory;
 
+    private CertificateAuthority authority;
     private TlsIdentity client;
     private TlsIdentity metadata;
     private RpcTransport far;
@@ -63,7 +67,7 @@ class BadPeerTest {
     }
 
     private void start(int pingMs) throws Exception {
-        var authority = CertificateAuthority.create(directory.resolve("ping" + pingMs));
+        authority = CertificateAuthority.create(directory.resolve("ping" + pingMs));
         client = authority.issue("client1", Role.CLIENT, List.of());
         var config = RpcConfig.DEFAULT.withPingMs(pingMs).withBytesMax(MIB, MIB, MIB);
         metadata = authority.issue("metadata1", Role.METADATA, List.of());
@@ -223,6 +227,93 @@ class BadPeerTest {
             }
         }
         callGood();
+    }
+
+    /** A server with room for eight strangers, eight connections and 4 MiB of waiting calls. */
+    private void startSmall() throws Exception {
+        far.close();
+        var usual = PeerBudgets.ofThisProcess();
+        var budgets =
+                new PeerBudgets(
+                        new FairBudget(8),
+                        8,
+                        usual.unfinishedFrames(),
+                        new FairBudget(4 * MIB),
+                        usual.replies());
+        far =
+                new RpcTransport(
+                        metadata,
+                        RpcConfig.DEFAULT.withConnectTimeoutMs(60_000).withPingMs(60_000),
+                        budgets);
+        server =
+                far.listen(
+                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+                        RpcAuthority.METADATA_SERVER,
+                        request -> {
+                            var _ = request.decode(ForceRequest.parser());
+                            answer(request);
+                        });
+        good = near.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
+        client = authority.issue("bad", Role.CLIENT, List.of());
+    }
+
+    @Test
+    void idleConnectionsMakeRoomForNewOnes() throws Exception {
+        startSmall();
+        var idle = new ArrayList<Socket>();
+        try (var other =
+                new Socket(
+                        "127.0.0.1",
+                        server.address().getPort(),
+                        InetAddress.getByName("127.0.0.2"),
+                        0)) {
+            for (int i = 0; i < 40; i++) {
+                idle.add(new Socket("127.0.0.1", server.address().getPort()));
+            }
+            // Two event loops may take neighbours in another order.
+            assertEnds(idle.getFirst());
+            callGood();
+            other.setSoTimeout(100);
+            assertThrows(SocketTimeoutException.class, () -> other.getInputStream().read());
+        } finally {
+            for (Socket socket : idle) {
+                socket.close();
+            }
+        }
+    }
+
+    @Test
+    void oneCertificateGetsHalfOfTheConnections() throws Exception {
+        startSmall();
+        try (var _ = greeted();
+                var _ = greeted();
+                var _ = greeted();
+                var _ = greeted()) {
+            // A renewed certificate is the same peer.
+            client = authority.issue("bad", Role.CLIENT, List.of());
+            try (var fifth = connected()) {
+                assertEquals(
+                        "bad has too many connections to this server", receive(fifth).getError());
+            }
+            callGood();
+        }
+        await().until(() -> far.budgets().connections().total() == 1);
+    }
+
+    @Test
+    void waitingCallsOfOneCertificateHaveALimitOverAllConnections() throws Exception {
+        startSmall();
+        try (var one = greeted();
+                var other = greeted()) {
+            for (int id = 0; id < 1_500; id++) {
+                send(one, request(RpcMethod.FORCE, id));
+                send(other, request(RpcMethod.FORCE, id));
+            }
+            await().until(() -> far.budgets().requests().total() == 2 * MIB);
+            send(one, request(RpcMethod.STATFS, 1_500));
+            assertEquals(RpcStatus.BUSY.ordinal(), receive(one).getStatus());
+            callGood();
+        }
     }
 
     private static void drip(SSLSocket bad, byte[] bytes) {

@@ -2,6 +2,7 @@ package org.keelfs.metadata;
 
 import java.util.Comparator;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.heal.NodeReport;
@@ -104,10 +105,15 @@ final class ClusterStatus {
         }
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
+        var bytes = new AtomicInteger();
         sessions.all().stream()
                 .map(session -> mount(session, now))
                 .sorted(Comparator.comparingLong(ClusterStatus::traffic).reversed())
                 .limit(MessageLimits.MOUNTS_SHOWN_MAX)
+                .takeWhile(
+                        mount ->
+                                bytes.addAndGet(mount.getSerializedSize())
+                                        <= MessageLimits.MOUNTS_SHOWN_BYTES_MAX)
                 .forEach(reply::addMounts);
         return reply.build();
     }

@@ -46,13 +46,12 @@ record CreateVolumeCommand(
                     "a volume's name has up to 64 letters, digits, '.', '-' and '_', and begins"
                             + " with a letter or digit");
         }
-        if (keyring.length > MessageLimits.KEYRING_BYTES_MAX) {
-            throw new FsException(
-                    Errno.EINVAL,
-                    "a keyring has up to " + MessageLimits.KEYRING_BYTES_MAX + " bytes");
-        }
         if (tables.volumes().stream().anyMatch(row -> row.name().equals(name))) {
             throw new FsException(Errno.EEXIST, "volume '" + name + "' exists");
+        }
+        if (tables.volumes().size() >= MessageLimits.VOLUMES_MAX) {
+            throw new FsException(
+                    Errno.ENOSPC, "a cluster has up to " + MessageLimits.VOLUMES_MAX + " volumes");
         }
         int id = Math.toIntExact(tables.draw(Counter.VOLUME));
         var root = RootDirectory.create(tables, id, uid, gid, ROOT_MODE, timeNs);

@@ -17,7 +17,6 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.ForceReply;
@@ -229,11 +228,6 @@ final class MetadataService implements RpcHandler {
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
-        if (request.getWantsCount() > MessageLimits.LAYOUTS_MAX) {
-            throw new RpcException(
-                    RpcStatus.REFUSED,
-                    "more than " + MessageLimits.LAYOUTS_MAX + " layouts in one call");
-        }
         var asker = new Layouts.Asker(session.id(), session.volume(), session.subject());
         CallAnswers.send(rpc, layouts.layout(asker, request));
     }

@@ -6,7 +6,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -31,7 +30,6 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
@@ -124,19 +122,6 @@ final class NodeService {
                 || request.getPort() <= 0) {
             throw new RpcException(
                     RpcStatus.REFUSED, "a node has a store identity, a name, a host and a port");
-        }
-        if (Stream.of(
-                                request.getNameBytes(),
-                                request.getHostBytes(),
-                                request.getRackBytes(),
-                                request.getMachineBytes())
-                        .anyMatch(text -> text.size() > MessageLimits.NODE_TEXT_BYTES_MAX)
-                || request.getStartsCount() > MessageLimits.STARTS_MAX) {
-            throw new RpcException(
-                    RpcStatus.REFUSED,
-                    "a node's name, host, rack and machine have up to %d bytes each, and reports up to %d starts"
-                            .formatted(
-                                    MessageLimits.NODE_TEXT_BYTES_MAX, MessageLimits.STARTS_MAX));
         }
         var answer =
                 NodeAdmission.decide(
@@ -232,7 +217,6 @@ final class NodeService {
         }
         Set<ChunkId> unreadable =
                 request.getUnreadableList().stream()
-                        .limit(MessageLimits.UNREADABLE_CHUNKS_MAX)
                         .map(ChunkId::new)
                         .collect(Collectors.toUnmodifiableSet());
         NodeReport report = report(request, unreadable);
@@ -308,11 +292,6 @@ final class NodeService {
 
     private void chunkReport(RpcRequest rpc, ChunkReportRequest request) {
         NodeId id = new NodeId(request.getNode());
-        if (request.getChunksCount() > MessageLimits.REPORTED_CHUNKS_MAX) {
-            throw new RpcException(
-                    RpcStatus.REFUSED,
-                    "more than " + MessageLimits.REPORTED_CHUNKS_MAX + " chunks in one report");
-        }
         if (registered(rpc, id) == null) {
             rpc.reply(ChunkReportReply.getDefaultInstance());
             return;

@@ -28,7 +28,6 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -92,14 +91,6 @@ final class SessionService {
     }
 
     void open(RpcRequest rpc, OpenSessionRequest request) {
-        if (request.getMountId().size() > MessageLimits.MOUNT_ID_BYTES_MAX) {
-            rpc.reply(
-                    OpenSessionReply.newBuilder()
-                            .setErrno(org.keelfs.base.Errno.EINVAL.number())
-                            .setMessage("the mount's identity is too long")
-                            .build());
-            return;
-        }
         VolumeRow volume =
                 log.read(
                         tables ->

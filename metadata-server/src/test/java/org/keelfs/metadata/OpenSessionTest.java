@@ -1,17 +1,19 @@
 package org.keelfs.metadata;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.nio.file.Path;
+import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.keelfs.base.Errno;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 
 /** The server keeps the identity of each mount in memory, also after a restart. */
@@ -28,10 +30,14 @@ class OpenSessionTest {
                     OpenSessionRequest.newBuilder()
                             .setVolume(mount.open().getVolume().getName())
                             .setMountId(ByteString.copyFrom(new byte[bytes]));
-            OpenSessionReply refused =
-                    mount.ask(RpcMethod.OPEN_SESSION, request.build(), OpenSessionReply.parser());
-            assertEquals(Errno.EINVAL.number(), refused.getErrno());
-            assertNotEquals("", refused.getMessage());
+            var call =
+                    mount.client.call(
+                            RpcMethod.OPEN_SESSION, request.build(), TestServer.TIMEOUT_MS);
+            Throwable refused = assertThrows(CompletionException.class, call::join).getCause();
+            assertEquals(RpcStatus.REFUSED, ((RpcException) refused).status());
+            assertTrue(
+                    refused.getMessage().endsWith("mount_id has more than 16 bytes"),
+                    refused.getMessage());
         }
     }
 }

@@ -226,6 +226,10 @@ final class NamespaceOperations {
             AwaitedUse use) {
         checkLength(name);
         byte[] link = target == null ? InodeRow.NO_TARGET : target;
+        FsException.require(
+                link.length <= CreateCommand.TARGET_BYTES_MAX,
+                Errno.ENAMETOOLONG,
+                "the target of a symlink is too long");
         IssuedCommand command =
                 writer.issue(
                         call.caller(),

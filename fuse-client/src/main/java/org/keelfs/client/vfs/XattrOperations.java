@@ -60,6 +60,9 @@ final class XattrOperations {
     }
 
     void remove(Call call, InodeId inode, Name name) {
+        if (name.length() > Name.BYTES_MAX) {
+            throw new FsException(Errno.ERANGE);
+        }
         change(call, inode, new RemoveXattrCommand(inode, name));
     }
 

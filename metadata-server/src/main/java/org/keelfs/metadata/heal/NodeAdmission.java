@@ -6,6 +6,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**
@@ -26,6 +27,9 @@ public final class NodeAdmission {
      *
      * A lost answer changes nothing: the store registers again and finds its own start in the row.
      */
+
+    /** Stores of one name that are not removed. One certificate must not fill the table. */
+    static final int STORES_MAX = 16;
 
     private NodeAdmission() {}
 
@@ -107,6 +111,15 @@ public final class NodeAdmission {
                     present.row.id().value(),
                     present.chunks == 0 ? "" : " with %,d chunks".formatted(present.chunks),
                     newest.row.id().value());
+        }
+        List<NodeRow> inUse = all.stream().map(Known::row).filter(row -> !row.gone()).toList();
+        if (inUse.size() >= MessageLimits.NODES_MAX) {
+            return refused("a cluster has up to %,d storage nodes", MessageLimits.NODES_MAX);
+        }
+        if (inUse.stream().filter(row -> row.name().equals(certificate)).count() >= STORES_MAX) {
+            return refused(
+                    "%s has %d stores already: remove the old ones with `keelfs node remove`",
+                    certificate, STORES_MAX);
         }
         int number = all.isEmpty() ? 1 : all.getLast().row.id().value() + 1;
         return new Answer.Admitted(row(new NodeId(number), request, freshEpoch, 0, null));

@@ -34,7 +34,6 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
@@ -109,12 +108,11 @@ public final class Layouts {
     }
 
     private static ChunkWant want(LayoutWant want) {
-        boolean usable = want.getWrappedKey().size() <= MessageLimits.WRAPPED_KEY_BYTES_MAX;
         return new ChunkWant(
                 new InodeId(want.getInode()),
                 want.getChunkIndex(),
                 want.getWrite(),
-                usable ? want.getWrappedKey().toByteArray() : new byte[0],
+                want.getWrappedKey().toByteArray(),
                 want.getKnownEpoch(),
                 want.getNewEpoch(),
                 want.getFreeze()

@@ -1,11 +1,9 @@
 package org.keelfs.metadata.session;
 
-import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metrics.Latencies;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsReport;
@@ -28,38 +26,21 @@ public final class MountActivity {
     /** The times of the operations behind the rates. */
     private List<Latencies> times = List.of();
 
-    /** Takes a report. One that is too long for an answer to STATUS is ignored. */
+    /** Takes a report. */
     public void onReport(MountReport report, long nowNs, long wallMs) {
-        if (isTooLong(report)) {
-            return;
-        }
+        // Rates need no texts.
+        var counts = MountReport.newBuilder().addAllOperations(report.getOperationsList()).build();
         last = report;
         clock.onMessage(report.getTimeMs(), wallMs);
         if (windowStartNs == 0) {
-            windowStart = report;
+            windowStart = counts;
             windowStartNs = nowNs;
         } else if (nowNs - windowStartNs >= WINDOW_NS) {
             times = times(windowStart, report);
             rates = rates(windowStart, report, times, (nowNs - windowStartNs) / 1e9);
-            windowStart = report;
+            windowStart = counts;
             windowStartNs = nowNs;
         }
-    }
-
-    private static boolean isTooLong(MountReport report) {
-        var texts = new ArrayList<ByteString>();
-        texts.add(report.getHostBytes());
-        texts.add(report.getDirectoryBytes());
-        texts.add(report.getVersionBytes());
-        report.getWaitsList()
-                .forEach(
-                        wait -> {
-                            texts.add(wait.getOperationBytes());
-                            texts.add(wait.getWaitsForBytes());
-                        });
-        return texts.stream().anyMatch(text -> text.size() > MessageLimits.REPORT_TEXT_BYTES_MAX)
-                || report.getWaitsCount() > MessageLimits.REPORTED_WAITS_MAX
-                || report.getOperationsCount() > KINDS;
     }
 
     private static List<Latencies> times(MountReport before, MountReport after) {

@@ -1,4 +1,4 @@
-package org.keelfs.rpc;
+package org.keelfs.base;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.junit.jupiter.api.Test;
 
-class UnfinishedFramesTest {
-    private final UnfinishedFrames frames = new UnfinishedFrames(1_200);
+class FairBudgetTest {
+    private final FairBudget budget = new FairBudget(1_200);
 
     private int takeAll(String peer) {
         int taken = 0;
-        while (frames.take(peer, 10)) {
+        while (budget.take(peer, 10)) {
             taken += 10;
         }
         return taken;
@@ -21,15 +21,15 @@ class UnfinishedFramesTest {
     void aGreedyPeerLeavesAsMuchAsItTakes() {
         assertEquals(600, takeAll("a"));
         assertEquals(300, takeAll("b"));
-        assertTrue(frames.take("c", 100));
+        assertTrue(budget.take("c", 100));
     }
 
     @Test
     void whatIsGivenBackCanBeTakenAgain() {
         int taken = takeAll("a");
-        frames.giveBack("a", taken);
-        assertEquals(0, frames.total());
-        assertTrue(frames.take("b", 600));
-        assertFalse(frames.take("b", 10));
+        budget.giveBack("a", taken);
+        assertEquals(0, budget.total());
+        assertTrue(budget.take("b", 600));
+        assertFalse(budget.take("b", 10));
     }
 }
