@@ -1,12 +1,14 @@
 package org.keelfs.base;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
 
 /** Writes files that have the old or the new content, whenever the machine stops. */
 public final class AtomicFile {
@@ -20,11 +22,18 @@ public final class AtomicFile {
     public static void write(Path file, byte[] content, String permissions) throws IOException {
         Path beside = file.resolveSibling(file.getFileName() + ".new");
         Files.deleteIfExists(beside);
-        Files.createFile(
-                beside,
-                PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
-        Files.write(beside, content);
-        fsync(beside);
+        // One open: the owner of the directory may put a symbolic link in the place of the file.
+        try (var channel =
+                FileChannel.open(
+                        beside,
+                        Set.of(StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE),
+                        PosixFilePermissions.asFileAttribute(
+                                PosixFilePermissions.fromString(permissions)))) {
+            for (var rest = ByteBuffer.wrap(content); rest.hasRemaining(); ) {
+                channel.write(rest);
+            }
+            channel.force(true);
+        }
         Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
         fsync(file.toAbsolutePath().resolveSibling(""));
     }

@@ -16,7 +16,6 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
-import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
@@ -40,15 +39,18 @@ public final class CertificateKeeper implements AutoCloseable {
 
     private static final long ALARM_PAUSE_MS = Duration.ofDays(1).toMillis();
 
-    /** Signs a request for a certificate. */
+    /** Between two looks for the file that replaces an expired certificate. */
+    private static final long EXPIRED_PAUSE_MS = Duration.ofMinutes(1).toMillis();
+
+    /** Renews certificates. */
     @FunctionalInterface
     public interface Issuer {
         /**
-         * @param request PKCS#10
-         * @return the certificate, DER
+         * @param certificate the present one, DER
+         * @return the next one, DER
          * @throws IOException with the reason, when there is no new certificate
          */
-        byte[] renew(byte[] request) throws IOException, InterruptedException;
+        byte[] renew(byte[] certificate) throws IOException, InterruptedException;
     }
 
     private final Supplier<TlsIdentity> present;
@@ -78,10 +80,10 @@ public final class CertificateKeeper implements AutoCloseable {
 
     /** Asks the metadata server. */
     public static Issuer over(RpcCaller server) {
-        return request -> {
+        return certificate -> {
             var body =
                     RenewCertificateRequest.newBuilder()
-                            .setKey(ByteString.copyFrom(request))
+                            .setCertificate(ByteString.copyFrom(certificate))
                             .build();
             try {
                 RpcReply raw =
@@ -115,11 +117,16 @@ public final class CertificateKeeper implements AutoCloseable {
 
     /** Returns the time until the next look, ms. */
     private long renewIfDue() throws InterruptedException {
-        Duration left = Duration.ofDays(1);
+        Duration left =
+                Duration.ofMillis(transport.certificateUntilMs() - Instant.now().toEpochMilli());
         try {
             TlsIdentity identity = present.get();
             X509Certificate certificate = identity.certificate();
             Instant end = certificate.getNotAfter().toInstant();
+            // Another mount of this machine, or `cluster join`, may have renewed the file.
+            if (end.toEpochMilli() > transport.certificateUntilMs()) {
+                transport.renew(identity);
+            }
             left = Duration.between(Instant.now(), end);
             Duration whole = Duration.between(certificate.getNotBefore().toInstant(), end);
             if (left.multipliedBy(3).compareTo(whole) < 0) {
@@ -134,15 +141,16 @@ public final class CertificateKeeper implements AutoCloseable {
                         left.toHours(),
                         e.getMessage());
             }
-            return Math.clamp(left.toMillis() / 10, PAUSE_MIN_MS, ALARM_PAUSE_MS);
+            return left.isNegative()
+                    ? EXPIRED_PAUSE_MS
+                    : Math.clamp(left.toMillis() / 10, PAUSE_MIN_MS, ALARM_PAUSE_MS);
         }
         return Math.clamp(left.toMillis() / 10, PAUSE_MIN_MS, PAUSE_MAX_MS);
     }
 
     private void renew(TlsIdentity identity) throws IOException, InterruptedException {
-        KeyRequest request = KeyRequest.of(identity.key(), identity.certificate().getPublicKey());
-        byte[] encoded = issuer.renew(request.encoded());
         try {
+            byte[] encoded = issuer.renew(identity.certificate().getEncoded());
             X509Certificate fresh = TlsIdentity.certificateOf(encoded);
             fresh.verify(identity.authority().getPublicKey());
             if (!fresh.getPublicKey().equals(identity.certificate().getPublicKey())) {

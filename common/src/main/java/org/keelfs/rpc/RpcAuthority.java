@@ -38,6 +38,7 @@ public interface RpcAuthority {
                                 FSCK,
                                 INVITE,
                                 REVOKE,
+                                CERTIFICATES,
                                 DASHBOARD,
                                 DIAGNOSE ->
                                 role == Role.ADMIN;

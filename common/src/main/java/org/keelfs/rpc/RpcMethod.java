@@ -73,6 +73,8 @@ public enum RpcMethod {
     REVOKE(97),
     /** Every role to metadata server: RenewCertificateRequest, RenewCertificateReply. */
     RENEW_CERTIFICATE(98),
+    /** Admin: CertificatesRequest, CertificatesReply. */
+    CERTIFICATES(99),
     /** Client to metadata server: ExplainRequest, ExplainReply. */
     EXPLAIN(110),
     /** Admin: DashboardRequest, DashboardReply. */

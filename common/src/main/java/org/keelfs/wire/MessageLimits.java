@@ -104,6 +104,9 @@ public final class MessageLimits {
     /** Revoked names; up to 80 bytes each. */
     public static final int REVOCATIONS_MAX = 10_000;
 
+    /** Certificates of one answer to CERTIFICATES; about 100 bytes each. */
+    public static final int CERTIFICATES_SHOWN_MAX = 1_000;
+
     /** Characters of the name in a certificate. */
     public static final int CERTIFICATE_NAME_MAX = 64;
 

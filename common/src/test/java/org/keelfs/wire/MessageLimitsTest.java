@@ -66,7 +66,11 @@ class MessageLimitsTest {
                     Map.entry("ReadDirectoryReply.entries", MessageLimits.ENTRIES_MAX),
                     Map.entry("DiagnoseReply.zip", MessageLimits.DIAGNOSIS_BYTES_MAX),
                     Map.entry("OpenSessionRequest.mount_id", MessageLimits.MOUNT_ID_BYTES_MAX),
-                    Map.entry("RenewCertificateRequest.key", MessageLimits.CERTIFICATE_BYTES_MAX),
+                    Map.entry(
+                            "RenewCertificateRequest.certificate",
+                            MessageLimits.CERTIFICATE_BYTES_MAX),
+                    Map.entry(
+                            "CertificatesReply.certificates", MessageLimits.CERTIFICATES_SHOWN_MAX),
                     Map.entry("JoinRequest.node_keys", MessageLimits.JOINING_NODES_MAX),
                     Map.entry("CreateCommandValue.name", Name.BYTES_MAX),
                     Map.entry("CreateCommandValue.target", CreateCommand.TARGET_BYTES_MAX),

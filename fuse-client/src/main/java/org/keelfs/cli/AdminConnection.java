@@ -3,6 +3,8 @@ package org.keelfs.cli;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.ExecutionException;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -14,6 +16,9 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
@@ -141,10 +146,23 @@ final class AdminConnection implements AutoCloseable {
         return reply;
     }
 
-    void revoke(String name) throws InterruptedException {
-        var request = RevokeRequest.newBuilder().setName(name).build();
+    void revoke(String name, boolean force) throws InterruptedException {
+        var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
         var reply = call(RpcMethod.REVOKE, request, RevokeReply.parser());
         check(reply.getErrno(), reply.getMessage());
+    }
+
+    /** All certificates that the server knows, by name. */
+    List<CertificateStatus> certificates() throws InterruptedException {
+        List<CertificateStatus> all = new ArrayList<>();
+        CertificatesReply page;
+        do {
+            String after = all.isEmpty() ? "" : all.getLast().getName();
+            var request = CertificatesRequest.newBuilder().setAfter(after).build();
+            page = call(RpcMethod.CERTIFICATES, request, CertificatesReply.parser());
+            all.addAll(page.getCertificatesList());
+        } while (page.getCertificatesCount() > 0);
+        return all;
     }
 
     /** Begins a check, or asks how far it is. */

@@ -5,7 +5,6 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -19,6 +18,7 @@ import picocli.CommandLine.Parameters;
             ClusterCreate.class,
             ClusterInvite.class,
             ClusterJoin.class,
+            ClusterCertificates.class,
             ClusterCommand.Revoke.class,
             ClusterCommand.Run.class
         })
@@ -56,7 +56,20 @@ final class ClusterCommand {
         }
 
         Services services() {
-            return Services.choose(foreground, Places.of(dir));
+            Places places = Places.of(dir);
+            for (Path disk : disks) {
+                // The store is given to the user of the nodes, with all that is in it.
+                Path store = PartFiles.storeOn(disk);
+                if (!foreground
+                        && (store.startsWith(places.data()) || store.startsWith(places.conf()))) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "storage nodes have no access to "
+                                    + store
+                                    + ": take another directory");
+                }
+            }
+            return Services.choose(foreground, places);
         }
     }
 
@@ -82,23 +95,25 @@ final class ClusterCommand {
                 "Certificates that are issued for the name from now on are good."
             })
     static final class Revoke implements Callable<Integer> {
-        /** The times in certificates have no milliseconds. */
-        private static final long SECOND_MS = 1_000;
-
         @Mixin AdminOptions admin = new AdminOptions();
 
         @Parameters(
                 paramLabel = "NAME",
-                description = "Name in the certificate; of a storage node, the name of the node.")
+                description = "Name in the certificate, as `keelfs cluster certificates` shows it.")
         String name = "";
+
+        @Option(
+                names = "--force",
+                description =
+                        "Also takes a name that the server does not know, or that of the metadata"
+                                + " server.")
+        boolean force;
 
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
-                server.revoke(name);
+                server.revoke(name, force);
             }
-            TimeUnit.MILLISECONDS.sleep(SECOND_MS);
-            // A mistyped name would otherwise look like a success.
             System.err.println("refused from now on: all certificates that '" + name + "' has");
             return ExitCode.OK;
         }

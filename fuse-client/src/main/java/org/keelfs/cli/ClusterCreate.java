@@ -1,13 +1,19 @@
 package org.keelfs.cli;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.pki.KeyRequest;
+import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -57,8 +63,18 @@ final class ClusterCreate implements Callable<Integer> {
             names = "--invite",
             paramLabel = "N",
             defaultValue = "1",
-            description = "Prints commands for so many machines; default: ${DEFAULT-VALUE}.")
+            description =
+                    "Prints commands for so many machines that store; default: ${DEFAULT-VALUE}.")
     int invitations;
+
+    @Option(
+            names = "--invite-clients",
+            paramLabel = "N",
+            defaultValue = "0",
+            description =
+                    "Then prints commands for so many machines that mount. Only these get the"
+                            + " password of the volume.")
+    int clients;
 
     @Override
     public Integer call() throws Exception {
@@ -66,7 +82,12 @@ final class ClusterCreate implements Callable<Integer> {
             throw new CliException(
                     ExitCode.USAGE, "a cluster's name has letters, digits, '.', '-' and '_'");
         }
-        if (port < 1 || port > 65_534 || replicas < 1 || replicas > 7 || invitations < 0) {
+        if (port < 1
+                || port > 65_534
+                || replicas < 1
+                || replicas > 7
+                || invitations < 0
+                || clients < 0) {
             throw new CliException(
                     ExitCode.USAGE, "ports are 1 to 65534, replicas 1 to 7, invitations 0 or more");
         }
@@ -74,20 +95,32 @@ final class ClusterCreate implements Callable<Integer> {
         try (Services services = options.services()) {
             PartFiles files = options.files();
             files.prepare();
-            configure(files);
-            services.start(files.parts());
-            var admin = ConfigFile.load(files.places().admin(), AdminConfig.class);
-            try (var server = new AdminConnection(admin)) {
-                var _ = server.awaitStatus(START_MS, services::check);
-                VolumeCommand.makeMain(server, replicas, files.places().password());
-                System.err.printf("the cluster %s is up, with the volume main%n", name);
-                if (invitations > 0) {
-                    ClusterInvite.print(server, admin, files.places(), invitations);
-                }
+            try (var _ = files.lock()) {
+                configure(files);
+                services.start(files.parts());
+                makeVolumeAndInvite(files.places(), services);
             }
             services.run();
         }
         return ExitCode.OK;
+    }
+
+    private void makeVolumeAndInvite(Places places, Services services)
+            throws IOException, InterruptedException {
+        var admin = ConfigFile.load(places.admin(), AdminConfig.class);
+        try (var server = new AdminConnection(admin)) {
+            var _ = server.awaitStatus(START_MS, services::check);
+            VolumeCommand.makeMain(server, replicas, places.password());
+            System.err.printf("the cluster %s is up, with the volume main%n", name);
+            ClusterInvite.print(server, admin, places, invitations, false);
+            try {
+                var _ = VolumeCommand.password(server, VolumeCommand.MAIN, places.password());
+            } catch (CliException e) {
+                // The servers need no password, and an administrator may keep it elsewhere.
+                System.err.println(e.getMessage());
+            }
+            ClusterInvite.print(server, admin, places, clients, true);
+        }
     }
 
     private void configure(PartFiles files) throws IOException {
@@ -103,20 +136,32 @@ final class ClusterCreate implements Callable<Integer> {
         String machine = ThisMachine.name();
         for (Path disk : options.disks) {
             if (files.nodeOn(disk) == null) {
-                int number = files.nextNode();
-                String node = machine + "-node" + number;
-                issue(authority, node, Role.NODE);
-                files.node(number, node, disk, address, options.rack, server);
+                String node = authority.freeName(machine + "-node", Set.of());
+                KeyRequest key = KeyRequest.create();
+                var issued = authority.issue(node, Role.NODE, List.of(), key.encoded());
+                var _ = files.keep(new TlsIdentity(authority.certificate(), issued, key.key()));
+                files.node(files.nextNode(), node, disk, address, options.rack, server);
             }
         }
         issue(authority, machine + "-client1", Role.CLIENT);
-        files.makePassword();
         files.client("client", VolumeCommand.MAIN, machine + "-client1", server, "");
+        List<String> parts = new ArrayList<>(List.of("metadata1", "admin", "client"));
+        parts.addAll(files.names("node"));
+        for (var expired : files.expired(parts).entrySet()) {
+            PemFile.write(expired.getKey(), authority.renew(expired.getValue()));
+            System.err.println("renewed " + expired.getKey());
+        }
     }
 
     private CertificateAuthority authority(Path directory) throws IOException {
-        if (!CertificateAuthority.exists(directory)) {
+        if (!Files.exists(directory.resolve("ca.crt"))) {
             return CertificateAuthority.create(directory, name);
+        }
+        if (!CertificateAuthority.exists(directory)) {
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "this machine belongs to a cluster, and the key of its authority is not in "
+                            + directory);
         }
         var authority = CertificateAuthority.load(directory);
         String present = CertificateAuthority.clusterOf(authority.certificate());

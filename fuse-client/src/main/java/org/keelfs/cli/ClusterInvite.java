@@ -2,7 +2,6 @@ package org.keelfs.cli;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +21,7 @@ import picocli.CommandLine.Option;
         name = "invite",
         description = {
             "Prints the command with which another machine joins. Its token works once.",
-            "The token also carries the password of the volume. The servers cannot read it."
+            "Only a token for a client carries the password of the volume. The servers cannot read it."
         })
 final class ClusterInvite implements Callable<Integer> {
     private static final int MINUTES = 60;
@@ -33,8 +32,13 @@ final class ClusterInvite implements Callable<Integer> {
             description = "The directory that `cluster create` got.")
     @Nullable Path dir;
 
-    @Option(names = "--client", description = "The machine may not run storage nodes.")
-    boolean onlyClient;
+    @Option(
+            names = "--node",
+            description = "The machine may run storage nodes; the default without --client.")
+    boolean node;
+
+    @Option(names = "--client", description = "The machine may mount, and gets the password.")
+    boolean client;
 
     @Option(
             names = "--volume",
@@ -53,6 +57,9 @@ final class ClusterInvite implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        if (!client && !volumes.isEmpty()) {
+            throw new CliException(ExitCode.USAGE, "--volume needs --client");
+        }
         Places places = Places.of(dir);
         var admin = ConfigFile.load(places.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
@@ -61,15 +68,25 @@ final class ClusterInvite implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Prints the commands for several machines. */
-    static void print(AdminConnection server, AdminConfig admin, Places places, int count)
+    /**
+     * Prints the commands for several machines.
+     *
+     * @param clients whether the machines mount; else they store
+     */
+    static void print(
+            AdminConnection server, AdminConfig admin, Places places, int count, boolean clients)
             throws IOException, InterruptedException {
-        System.err.printf(
-                "On each other machine, run one of these within %d minutes, with --node DIR for each"
-                        + " disk or with --client:%n",
-                MINUTES);
+        if (count > 0) {
+            System.err.printf(
+                    "On each machine that %s, run one of these within %d minutes, with %s:%n",
+                    clients ? "mounts" : "stores",
+                    MINUTES,
+                    clients ? "--client" : "--node DIR for each disk");
+        }
+        var command = new ClusterInvite();
+        command.client = clients;
         for (int i = 0; i < count; i++) {
-            System.out.println(new ClusterInvite().invite(server, admin, places));
+            System.out.println(command.invite(server, admin, places));
         }
     }
 
@@ -80,11 +97,11 @@ final class ClusterInvite implements Callable<Integer> {
                 InviteRequest.newBuilder()
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(minutes)
-                        .setOnlyClient(onlyClient);
-        if (Files.exists(places.client())) {
-            var client = ConfigFile.load(places.client(), MountConfig.class);
-            byte[] password = PasswordFile.read(client.passwordFile());
-            request.addVolumes(client.volume())
+                        .setNodes(node || !client);
+        if (client) {
+            var mount = ConfigFile.load(places.client(), MountConfig.class);
+            byte[] password = VolumeCommand.password(server, mount.volume(), mount.passwordFile());
+            request.addVolumes(mount.volume())
                     .addAllVolumes(volumes)
                     .setPassword(ByteString.copyFrom(secret.encrypt(password)));
         }

@@ -6,11 +6,12 @@ import java.net.ConnectException;
 import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.PrivateKey;
+import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
@@ -30,6 +31,7 @@ import picocli.CommandLine.Parameters;
         name = "join",
         description = {
             "Makes this machine a part of a cluster: with storage nodes, as a client, or both.",
+            "On a machine that has joined before, renews the certificates that have expired.",
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
@@ -46,25 +48,29 @@ final class ClusterJoin implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
-        if (disks.isEmpty() && !client) {
+        PartFiles files = options.files();
+        // Without options, a machine joins again as what it was.
+        boolean again = disks.isEmpty() && !client;
+        if (again && files.all().isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--node DIR or --client is missing");
         }
         ClusterCommand.requireDirectories(disks);
         JoinToken invitation = JoinToken.decode(token);
-        PartFiles files = options.files();
         requireSameCluster(files.places(), invitation);
-        if (disks.isEmpty()) {
-            join(files, invitation, List.of());
+        List<String> parts = new ArrayList<>();
+        if (again || !disks.isEmpty()) {
+            parts.addAll(files.names("node"));
+        }
+        boolean stores = !disks.isEmpty() || !parts.isEmpty();
+        if (again || client) {
+            parts.add("client");
+        }
+        if (!stores) {
+            join(files, invitation, parts);
             return ExitCode.OK;
         }
         try (Services services = options.services()) {
-            List<Path> fresh = new ArrayList<>();
-            for (Path disk : disks) {
-                if (files.nodeOn(disk) == null) {
-                    fresh.add(disk);
-                }
-            }
-            join(files, invitation, fresh);
+            join(files, invitation, parts);
             services.start(files.parts());
             services.run();
         }
@@ -85,9 +91,34 @@ final class ClusterJoin implements Callable<Integer> {
         }
     }
 
-    private void join(PartFiles files, JoinToken invitation, List<Path> fresh) throws IOException {
+    /**
+     * @param parts whose certificates are renewed if they have expired
+     */
+    private void join(PartFiles files, JoinToken invitation, List<String> parts)
+            throws IOException {
+        // This may fail, for example without root. So it runs before the token is used up.
+        files.prepare();
+        try (var _ = files.lock()) {
+            List<Path> fresh = new ArrayList<>();
+            for (Path disk : options.disks) {
+                if (files.nodeOn(disk) == null) {
+                    fresh.add(disk);
+                }
+            }
+            obtainCertificates(files, invitation, fresh, files.expired(parts));
+        } catch (CertificateEncodingException e) {
+            throw new IOException("a certificate of this machine is unusable", e);
+        }
+    }
+
+    private void obtainCertificates(
+            PartFiles files,
+            JoinToken invitation,
+            List<Path> fresh,
+            Map<Path, X509Certificate> expired)
+            throws IOException, CertificateEncodingException {
         boolean newClient = client && !Files.exists(files.places().client());
-        if (fresh.isEmpty() && !newClient) {
+        if (fresh.isEmpty() && !newClient && expired.isEmpty()) {
             System.err.println("this machine has joined already");
             return;
         }
@@ -104,16 +135,22 @@ final class ClusterJoin implements Callable<Integer> {
         if (newClient) {
             request.setClientKey(ByteString.copyFrom(clientKey.encoded()));
         }
-        // This may fail, for example without root. So it runs before the token is used up.
-        files.prepare();
+        for (X509Certificate old : expired.values()) {
+            request.addExpired(ByteString.copyFrom(old.getEncoded()));
+        }
         Admitted admitted = ask(invitation, request.build());
         JoinReply reply = admitted.reply;
-        Path pki = files.places().pki();
+        var renewed = reply.getRenewedList().iterator();
+        for (Path file : expired.keySet()) {
+            PemFile.write(file, certificate(renewed.next()));
+            System.err.println("renewed " + file);
+        }
         X509Certificate authority = certificate(reply.getAuthority());
-        PemFile.write(pki.resolve("ca.crt"), authority);
+        PemFile.write(files.places().pki().resolve("ca.crt"), authority);
         var server = new PartFiles.Metadata(invitation.host(), reply.getMetadataPort());
         for (int i = 0; i < fresh.size(); i++) {
-            String name = keep(pki, nodeKeys.get(i).key(), reply.getNodeCertificates(i));
+            X509Certificate issued = certificate(reply.getNodeCertificates(i));
+            String name = files.keep(new TlsIdentity(authority, issued, nodeKeys.get(i).key()));
             files.node(
                     files.nextNode(),
                     name,
@@ -126,7 +163,8 @@ final class ClusterJoin implements Callable<Integer> {
                 "this machine has joined the cluster %s%n",
                 CertificateAuthority.clusterOf(authority));
         if (newClient) {
-            String name = keep(pki, clientKey.key(), reply.getClientCertificate());
+            X509Certificate issued = certificate(reply.getClientCertificate());
+            String name = files.keep(new TlsIdentity(authority, issued, clientKey.key()));
             files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));
             files.client("client", reply.getVolume(), name, server, "");
             System.err.printf(
@@ -152,19 +190,6 @@ final class ClusterJoin implements Callable<Integer> {
                     ExitCode.UNREACHABLE,
                     "%s:%d does not answer: %s"
                             .formatted(invitation.host(), invitation.port(), e.getMessage()));
-        }
-    }
-
-    /** Writes a key and its certificate. Returns the name in the certificate. */
-    private static String keep(Path pki, PrivateKey key, ByteString encoded) throws IOException {
-        X509Certificate certificate = certificate(encoded);
-        try {
-            String name = PeerIdentity.of(certificate).commonName();
-            PemFile.write(pki.resolve(name + ".key"), key);
-            PemFile.write(pki.resolve(name + ".crt"), certificate);
-            return name;
-        } catch (CertificateException e) {
-            throw new IOException("the server sent an unusable certificate", e);
         }
     }
 

@@ -163,7 +163,7 @@ final class LocalCluster {
         wanted.put("admin", Role.ADMIN);
         IntStream.rangeClosed(1, nodes).forEach(i -> wanted.put("node" + i, Role.NODE));
         Path pki = places.pki();
-        if (!CertificateAuthority.exists(pki)) {
+        if (!Files.exists(pki.resolve("ca.crt"))) {
             System.err.println("making certificates in " + pki);
             var _ = CertificateAuthority.create(pki);
         }
@@ -177,7 +177,7 @@ final class LocalCluster {
     }
 
     /**
-     * The file with the volume's password; made if need be.
+     * The file with the volume's password. It is made with the volume.
      *
      * @param given by the user; null: that of this directory
      */
@@ -193,7 +193,6 @@ final class LocalCluster {
             }
             return file;
         }
-        files.makePassword();
         return places.password();
     }
 

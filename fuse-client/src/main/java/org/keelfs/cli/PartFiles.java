@@ -3,21 +3,30 @@ package org.keelfs.cli;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.config.ConfigException;
-import org.keelfs.crypto.GeneratedPassword;
+import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
 
 /**
  * Configuration files of the parts on this machine. A file that exists is never changed, because an
@@ -155,7 +164,7 @@ record PartFiles(Places places) {
                 "machine: " + host,
                 "data-dir: " + quoted(storeOn(disk)),
                 server.lines(),
-                identity(name));
+                identity(places.nodePki(), name));
     }
 
     /** The first port from here on that no configuration has and no program uses. */
@@ -187,7 +196,7 @@ record PartFiles(Places places) {
      * Not the disk itself: it may have a directory lost+found, and a disk that is not mounted must
      * not look like an empty store.
      */
-    private static Path storeOn(Path disk) {
+    static Path storeOn(Path disk) {
         return disk.toAbsolutePath().normalize().resolve("keelfs");
     }
 
@@ -231,17 +240,61 @@ record PartFiles(Places places) {
         }
     }
 
-    /** The same with a new password. */
-    void makePassword() throws IOException {
-        password((GeneratedPassword.random() + "\n").getBytes(StandardCharsets.US_ASCII));
+    String identity(String name) {
+        return identity(places.pki(), name);
     }
 
-    String identity(String name) {
+    private static String identity(Path pki, String name) {
         return "ca: %s%ncert: %s%nkey: %s"
                 .formatted(
-                        quoted(places.pki().resolve("ca.crt")),
-                        quoted(places.pki().resolve(name + ".crt")),
-                        quoted(places.pki().resolve(name + ".key")));
+                        quoted(pki.resolve("ca.crt")),
+                        quoted(pki.resolve(name + ".crt")),
+                        quoted(pki.resolve(name + ".key")));
+    }
+
+    /**
+     * Writes a key, its certificate and that of the authority. Storage nodes have a directory of
+     * their own. Returns the name in the certificate.
+     */
+    String keep(TlsIdentity identity) throws IOException {
+        PeerIdentity holder = identity.self();
+        Path pki = holder.role() == Role.NODE ? places.nodePki() : places.pki();
+        Files.createDirectories(pki);
+        PemFile.write(pki.resolve("ca.crt"), identity.authority());
+        PemFile.write(pki.resolve(holder.commonName() + ".key"), identity.key());
+        PemFile.write(pki.resolve(holder.commonName() + ".crt"), identity.certificate());
+        return holder.commonName();
+    }
+
+    /** The expired certificates of these parts, by file. A part without a file is left out. */
+    Map<Path, X509Certificate> expired(List<String> parts) throws IOException {
+        Map<Path, X509Certificate> expired = new LinkedHashMap<>();
+        for (String part : parts) {
+            Path file = Path.of(setting(places.config(part), "cert"));
+            if (Files.isRegularFile(file)) {
+                X509Certificate certificate = TlsIdentity.readCertificate(file);
+                if (certificate.getNotAfter().toInstant().isBefore(Instant.now())) {
+                    expired.put(file, certificate);
+                }
+            }
+        }
+        return expired;
+    }
+
+    /** Allows one `cluster create` or `join` at a time. Closing the file ends the lock. */
+    FileChannel lock() throws IOException {
+        FileChannel file =
+                FileChannel.open(
+                        places.secret().resolve(".lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+        if (file.tryLock() == null) {
+            file.close();
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "another `cluster create` or `join` is at work on this machine");
+        }
+        return file;
     }
 
     /** A text of YAML in quotes. */

@@ -1,11 +1,14 @@
 package org.keelfs.cli;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
 import org.keelfs.config.SecretFile;
+import org.keelfs.crypto.GeneratedPassword;
 
 /**
  * Reads the password of a volume. The password never comes from the command line, which other users
@@ -23,6 +26,14 @@ final class PasswordFile {
     static byte[] read(@Nullable Path given, Places places) throws IOException {
         String named = System.getenv("KEELFS_PASSWORD_FILE");
         return read(given != null ? given : named != null ? Path.of(named) : places.password());
+    }
+
+    /** Writes a new password, durably. A file that exists stays. */
+    static void generateIfMissing(Path file) throws IOException {
+        if (!Files.exists(file)) {
+            byte[] line = (GeneratedPassword.random() + "\n").getBytes(StandardCharsets.US_ASCII);
+            AtomicFile.write(file, line, "rw-------");
+        }
     }
 
     /** Returns the password in a file, without the line end. */

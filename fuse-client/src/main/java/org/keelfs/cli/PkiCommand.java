@@ -46,7 +46,7 @@ final class PkiCommand {
 
         @Override
         public Integer call() throws IOException {
-            if (!ifAbsent || !CertificateAuthority.exists(directory.path())) {
+            if (!ifAbsent || !Files.exists(directory.path().resolve("ca.crt"))) {
                 CertificateAuthority.create(directory.path());
             }
             return ExitCode.OK;

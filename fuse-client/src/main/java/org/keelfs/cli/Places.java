@@ -9,11 +9,12 @@ import org.jspecify.annotations.Nullable;
  *
  * @param conf configuration files
  * @param pki certificates and keys
+ * @param nodePki certificates and keys of storage nodes, which may not read the others
  * @param secret passwords of volumes
  * @param data stores, and the identities of mounts
  * @param log of parts that run without systemd
  */
-record Places(Path conf, Path pki, Path secret, Path data, Path log) {
+record Places(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
     private static final Path ETC = Path.of("/etc/keelfs");
     private static final Path VAR = Path.of("/var/lib/keelfs");
 
@@ -29,6 +30,7 @@ record Places(Path conf, Path pki, Path secret, Path data, Path log) {
             return new Places(
                     ETC,
                     VAR.resolve("pki"),
+                    Path.of("/var/lib/keelfs-node"),
                     ETC.resolve("secret"),
                     VAR,
                     Path.of("/var/log/keelfs"));
@@ -37,6 +39,7 @@ record Places(Path conf, Path pki, Path secret, Path data, Path log) {
         return new Places(
                 all.resolve("conf"),
                 all.resolve("pki"),
+                all.resolve("node-pki"),
                 all.resolve("secret"),
                 all.resolve("data"),
                 all.resolve("log"));

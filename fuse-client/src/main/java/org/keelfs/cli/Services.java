@@ -39,7 +39,7 @@ interface Services extends AutoCloseable {
                     ExitCode.USAGE,
                     "this is a checkout without units for systemd: add --foreground");
         }
-        return new SystemdServices(places.data());
+        return new SystemdServices(places);
     }
 
     /** Starts all of them. */

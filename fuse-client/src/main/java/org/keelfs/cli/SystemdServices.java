@@ -10,37 +10,43 @@ import java.util.Map;
 
 /** Servers as units of systemd. They start with the machine from now on. */
 final class SystemdServices implements Services {
-    /** User of the servers. The package makes it. */
-    private static final String USER = "keelfs:keelfs";
+    /** User of the metadata server. The package makes it. */
+    private static final String SERVER_USER = "keelfs:keelfs";
+
+    /** User of the storage nodes: another one, so that they cannot read the server's files. */
+    private static final String NODE_USER = "keelfs-node:keelfs-node";
 
     private static final Path UNITS = Path.of("/etc/systemd/system");
 
-    private final Path data;
+    private final Places places;
 
     /** Units that this process has started, by part. */
     private final Map<Part, String> started = new LinkedHashMap<>();
 
-    /**
-     * @param data directory that belongs to the servers
-     */
-    SystemdServices(Path data) {
-        this.data = data;
+    SystemdServices(Places places) {
+        this.places = places;
     }
 
     @Override
     public void start(Part part) throws IOException, InterruptedException {
         String unit = unitOf(part);
         Files.createDirectories(part.store());
-        command("chown", "--recursive", USER, data.toString(), part.store().toString());
-        if (!part.store().startsWith(data)) {
+        String user = isServer(part) ? SERVER_USER : NODE_USER;
+        Path home = isServer(part) ? places.data() : places.nodePki();
+        command("chown", "--recursive", user, home.toString(), part.store().toString());
+        if (!part.store().startsWith(home)) {
             allow(unit, part.store());
         }
         command("systemctl", "enable", "--now", unit);
         started.put(part, unit);
     }
 
+    private static boolean isServer(Part part) {
+        return part.command().equals("metadata-server");
+    }
+
     private static String unitOf(Part part) {
-        return part.command().equals("metadata-server")
+        return isServer(part)
                 ? "keelfs-metadata.service"
                 : "keelfs-node@" + part.name().replace("node", "") + ".service";
     }

@@ -2,10 +2,13 @@ package org.keelfs.cli;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -87,14 +90,49 @@ final class VolumeCommand {
     /**
      * Makes the volume {@link #MAIN}, unless it exists. The volume belongs to the user of this
      * process.
+     *
+     * @param password made if it is missing, but only for a new volume: it would open no other
      */
     static void makeMain(AdminConnection server, int replicas, Path password)
             throws IOException, InterruptedException {
         var all = server.volume(VolumeRequest.newBuilder().setList(true).build());
         if (all.getVolumesList().stream().noneMatch(volume -> volume.getName().equals(MAIN))) {
             var volume = volume(MAIN, replicas, CHUNK_MIB, Owner.ofThisProcess());
+            PasswordFile.generateIfMissing(password);
             make(server, volume, PasswordFile.read(password));
         }
+    }
+
+    /** Reads the password of a volume. Throws unless the password opens the volume. */
+    static byte[] password(AdminConnection server, String volume, Path file)
+            throws IOException, InterruptedException {
+        if (!Files.exists(file)) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "the password of the volume %s is not in %s: put it back, or name its file in KEELFS_PASSWORD_FILE"
+                            .formatted(volume, file));
+        }
+        byte[] password = PasswordFile.read(file);
+        try {
+            var _ = Keyring.open(find(server, volume).getKeyring().toByteArray(), password);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EKEYREJECTED) {
+                throw e;
+            }
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "the password in %s does not open the volume %s".formatted(file, volume));
+        }
+        return password;
+    }
+
+    private static VolumeInfo find(AdminConnection server, String name)
+            throws InterruptedException {
+        var found = server.volume(VolumeRequest.newBuilder().setInfo(name).build());
+        if (found.getVolumesCount() == 0) {
+            throw new CliException(ExitCode.NOT_FOUND, "no volume '" + name + "'");
+        }
+        return found.getVolumes(0);
     }
 
     private static VolumeInfo.Builder volume(String name, int replicas, int chunkMib, Owner root) {
@@ -166,11 +204,7 @@ final class VolumeCommand {
         @Override
         public Integer call() throws Exception {
             try (var server = admin.connect()) {
-                var found = server.volume(VolumeRequest.newBuilder().setInfo(name).build());
-                if (found.getVolumesCount() == 0) {
-                    throw new CliException(ExitCode.NOT_FOUND, "no volume '" + name + "'");
-                }
-                VolumeInfo volume = found.getVolumes(0);
+                VolumeInfo volume = find(server, name);
                 System.out.printf(
                         "name: %s%nid: %d%nreplicas: %d%nchunk-bytes: %d%nroot: %d%n",
                         volume.getName(),

@@ -114,6 +114,7 @@ final class KeelfsTest {
                     "pki issue node1=king",
                     "pki issue node1=node a/b=node",
                     "pki issue node1=node --host a/b",
+                    "cluster invite --volume other",
                     "volume",
                     "volume create",
                     "volume create main --replicas 9",

@@ -72,6 +72,7 @@ record AuthorityParts(@Nullable JoinService joins, ExecutorService signing) {
                 new JoinService(
                         CertificateAuthority.load(directory),
                         nodeNames,
+                        transport::isRevoked,
                         Clock.SYSTEM,
                         config.port());
         if (config.joinPort() != 0) {
@@ -82,7 +83,7 @@ record AuthorityParts(@Nullable JoinService joins, ExecutorService signing) {
                 new CertificateKeeper(
                         identity,
                         config.cert(),
-                        request -> joins.renew(identity.get().self(), request),
+                        old -> joins.renew(identity.get().self(), old),
                         transport,
                         threads));
         return new AuthorityParts(joins, threads);

@@ -177,7 +177,7 @@ final class MetadataService implements RpcHandler {
             case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT, REMOVE_NODE, CHANGE_NODE ->
                     nodes.decoded(rpc);
             case FSCK -> fsck.decoded(rpc);
-            case INVITE, REVOKE, RENEW_CERTIFICATE -> certificates.decoded(rpc);
+            case INVITE, REVOKE, CERTIFICATES, RENEW_CERTIFICATE -> certificates.decoded(rpc);
             case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, DASHBOARD ->
                     throw new RpcException(
                             RpcStatus.REFUSED, "a metadata server takes no " + rpc.method());

@@ -12,6 +12,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
 import java.time.Duration;
@@ -28,14 +29,18 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.Errno;
 import org.keelfs.join.CertificateKeeper;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -79,7 +84,11 @@ final class CertificatesTest {
     }
 
     private int revoke(String name) throws IOException {
-        var request = RevokeRequest.newBuilder().setName(name).build();
+        return revoke(name, false);
+    }
+
+    private int revoke(String name, boolean force) throws IOException {
+        var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
         RpcClient admin = server.connect("admin", Role.ADMIN);
         return TestServer.call(admin, RpcMethod.REVOKE, request, RevokeReply.parser()).getErrno();
     }
@@ -93,10 +102,113 @@ final class CertificatesTest {
         assertThrows(CompletionException.class, () -> open(thief, "main"));
         server.restart();
         assertThrows(CompletionException.class, () -> open(client(stolen), "main"));
-        // Times in certificates have no milliseconds.
-        TimeUnit.SECONDS.sleep(1);
         assertEquals(0, open(server.connect("laptop", Role.CLIENT), "main").getErrno());
         assertNotEquals(0, revoke("admin"), "its own certificate");
+    }
+
+    @Test
+    void aRenewalThatEndsAfterTheRevocationIsRevokedToo() throws Exception {
+        TlsIdentity stolen = server.authority().issue("laptop", Role.CLIENT, List.of());
+        assertEquals(0, revoke("laptop"));
+        // The validity of a certificate has no milliseconds.
+        TimeUnit.SECONDS.sleep(1);
+        var late = server.authority().renew(server.authority().renew(stolen.certificate()));
+        var renewed = new TlsIdentity(stolen.authority(), late, stolen.key());
+        assertThrows(CompletionException.class, () -> open(client(renewed), "main"));
+    }
+
+    @Test
+    void aThiefsRenewalLeavesTheCertificateOfTheRealHolder() throws Exception {
+        Path pki = directory.resolve("pki");
+        TlsIdentity stolen = server.authority().issue("c", Role.NODE, List.of());
+        var thief = CertificateKeeper.over(client(stolen));
+        var _ = thief.renew(stolen.certificate().getEncoded());
+        assertEquals(stolen.certificate().getPublicKey(), read(pki).certificate().getPublicKey());
+
+        TlsIdentity next = server.authority().issue("c", Role.NODE, List.of());
+        assertThrows(IOException.class, () -> thief.renew(stolen.certificate().getEncoded()));
+        assertEquals(next.certificate(), read(pki).certificate());
+
+        TlsIdentity other = server.authority().issue("d", Role.NODE, List.of());
+        assertThrows(IOException.class, () -> thief.renew(other.certificate().getEncoded()));
+        var foreign = CertificateAuthority.create(directory.resolve("foreign"));
+        byte[] forged = foreign.issue("c", Role.NODE, List.of()).certificate().getEncoded();
+        assertThrows(IOException.class, () -> thief.renew(forged));
+    }
+
+    @Test
+    void aCertificateFromAClockThatWasAheadIsRevokedToo() throws IOException {
+        Instant from = Instant.now().minus(Duration.ofMinutes(30));
+        Instant to = from.plus(Duration.ofDays(1));
+        RpcClient thief =
+                client(server.authority().issue("c", Role.CLIENT, List.of(), List.of(), from, to));
+        assertEquals(0, revoke("c"));
+        assertThrows(CompletionException.class, () -> open(thief, "main"));
+    }
+
+    @Test
+    void aNameThatNoCertificateHasIsRevokedOnlyByForce() throws IOException {
+        for (String name : List.of("lapdog", "ca", "../pki/admin")) {
+            assertEquals(Errno.ENOENT.number(), revoke(name), name);
+        }
+        assertEquals(Errno.EBUSY.number(), revoke("metadata1"));
+        assertEquals(0, revoke("lapdog", true));
+    }
+
+    @Test
+    void theListHasAllNamesThatCanBeRevoked() throws IOException {
+        server.registerNodes(1);
+        assertEquals(0, open(server.connect("laptop", Role.CLIENT), "main").getErrno());
+        // As if they were issued on another machine.
+        Files.delete(directory.resolve("pki/node1.crt"));
+        Files.delete(directory.resolve("pki/laptop.crt"));
+        var _ = server.authority().issue("lost", Role.CLIENT, List.of());
+        assertEquals(0, revoke("lost"));
+        assertEquals(
+                List.of(
+                        "admin admin",
+                        "laptop client",
+                        "lost client revoked",
+                        "metadata1 metadata",
+                        "node1 node"),
+                listAfter(""));
+        assertEquals(0, revoke("node1"));
+        assertEquals(0, revoke("laptop"));
+        var _ = server.authority().issue("lost", Role.CLIENT, List.of());
+        assertEquals(
+                List.of("lost client", "metadata1 metadata", "node1 node revoked"),
+                listAfter("laptop"));
+    }
+
+    private List<String> listAfter(String name) throws IOException {
+        var request = CertificatesRequest.newBuilder().setAfter(name).build();
+        RpcClient admin = server.connect("admin", Role.ADMIN);
+        return TestServer.call(admin, RpcMethod.CERTIFICATES, request, CertificatesReply.parser())
+                .getCertificatesList()
+                .stream()
+                .map(c -> c.getName() + " " + c.getRole() + (c.getRevoked() ? " revoked" : ""))
+                .toList();
+    }
+
+    @Test
+    void aProcessTakesTheCertificateThatAnotherOneHasRenewed() throws IOException {
+        Path pki = directory.resolve("pki");
+        Instant now = Instant.now();
+        Instant end = now.plus(Duration.ofMinutes(10));
+        TlsIdentity old =
+                server.authority().issue("c", Role.CLIENT, List.of(), List.of(), now, end);
+        var _ = server.authority().issue("c", Role.CLIENT, List.of());
+        try (var transport = new RpcTransport(old, RpcConfig.DEFAULT.withEventLoops(1));
+                var threads = Executors.newVirtualThreadPerTaskExecutor();
+                var _ =
+                        new CertificateKeeper(
+                                () -> read(pki),
+                                pki.resolve("c.crt"),
+                                CertificateKeeper.over(client(old)),
+                                transport,
+                                threads)) {
+            Awaitility.await().until(() -> transport.certificateUntilMs() > end.toEpochMilli());
+        }
     }
 
     @Test

@@ -19,6 +19,7 @@ import java.util.Date;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.bouncycastle.asn1.x500.RDN;
 import org.bouncycastle.asn1.x500.X500Name;
 import org.bouncycastle.asn1.x500.X500NameBuilder;
@@ -38,6 +39,7 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 import org.bouncycastle.util.IPAddress;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -48,8 +50,8 @@ import org.keelfs.security.tls.TlsIdentity;
  * <pre>
  * ca.crt    the authority's certificate, public
  * ca.key    its key (0600), needed only to issue certificates
- * NAME.crt  an issued certificate
- * NAME.key  the key of this certificate (0600)
+ * NAME.crt  the last certificate that was issued for this name
+ * NAME.key  its key (0600), unless the holder has made the key itself
  * </pre>
  */
 public final class CertificateAuthority {
@@ -108,7 +110,8 @@ public final class CertificateAuthority {
      * @param cluster letters, digits, dot, dash, underscore; empty: none
      */
     public static CertificateAuthority create(Path directory, String cluster) throws IOException {
-        if (exists(directory)) {
+        // The certificate alone counts: the key may be kept elsewhere.
+        if (Files.exists(directory.resolve("ca.crt"))) {
             throw new FileAlreadyExistsException(
                     directory.resolve("ca.crt").toString(), null, "there is an authority already");
         }
@@ -203,8 +206,9 @@ public final class CertificateAuthority {
         requireUsable(name);
         try {
             KeyPair pair = KeyRequest.keyPair();
-            X509Certificate issued =
-                    certify(name, role, hosts, volumes, from, to, pair.getPublic());
+            long issuedMs = from.plus(PeerIdentity.BACKDATED).toEpochMilli();
+            GeneralNames names = alternativeNames(hosts, volumes, issuedMs);
+            X509Certificate issued = certify(name, role, names, from, to, pair.getPublic());
             write(directory, name, issued, pair.getPrivate());
             return new TlsIdentity(certificate, issued, pair.getPrivate());
         } catch (GeneralSecurityException | OperatorCreationException | CertIOException e) {
@@ -227,25 +231,69 @@ public final class CertificateAuthority {
         if (isIssued(name)) {
             throw new FileAlreadyExistsException(directory.resolve(name + ".crt").toString());
         }
-        return certify(name, role, volumes, request);
+        GeneralNames names = alternativeNames(List.of(), volumes, Instant.now().toEpochMilli());
+        X509Certificate issued = certifyNow(name, role, names, KeyRequest.publicKeyOf(request));
+        PemFile.write(directory.resolve(name + ".crt"), issued);
+        return issued;
     }
 
-    /** Issues another certificate to the holder of one, with the same rights. */
-    public X509Certificate renew(PeerIdentity holder, byte[] request) throws IOException {
-        requireUsable(holder.commonName());
-        return certify(holder.commonName(), holder.role(), holder.volumes(), request);
+    /**
+     * Issues a copy of a certificate that is valid from now on. Key, rights and time of issue stay
+     * the same. So the copy is useless without the key, and is revoked whenever the original is.
+     *
+     * @param old may have expired
+     * @throws IOException when it is of another authority, or a later one has replaced it
+     */
+    public X509Certificate renew(X509Certificate old) throws IOException {
+        PeerIdentity holder = holderOf(old);
+        String name = holder.commonName();
+        requireUsable(name);
+        X509Certificate last = issued(name);
+        boolean sameKey = last == null || last.getPublicKey().equals(old.getPublicKey());
+        if (last != null && !sameKey && holderOf(last).issuedMs() > holder.issuedMs()) {
+            throw new IOException("a later certificate has replaced this one of '" + name + "'");
+        }
+        X509Certificate fresh =
+                certifyNow(name, holder.role(), renewedNames(old, holder), old.getPublicKey());
+        // A process on this machine may use the file with its own key.
+        if (sameKey) {
+            PemFile.write(directory.resolve(name + ".crt"), fresh);
+        }
+        return fresh;
     }
 
-    private X509Certificate certify(
-            String name, Role role, Collection<String> volumes, byte[] request) throws IOException {
-        PublicKey publicKey = KeyRequest.publicKeyOf(request);
+    private static GeneralNames renewedNames(X509Certificate old, PeerIdentity holder)
+            throws IOException {
+        Set<GeneralName> names = new LinkedHashSet<>();
+        byte[] present = old.getExtensionValue(Extension.subjectAlternativeName.getId());
+        if (present != null) {
+            var value = JcaX509ExtensionUtils.parseExtensionValue(present);
+            names.addAll(List.of(GeneralNames.getInstance(value).getNames()));
+        }
+        names.add(uri(PeerIdentity.nameOfIssue(holder.issuedMs())));
+        return new GeneralNames(names.toArray(GeneralName[]::new));
+    }
+
+    /**
+     * The holder of a certificate, which may have expired.
+     *
+     * @throws IOException when this authority has not issued it
+     */
+    public PeerIdentity holderOf(X509Certificate issued) throws IOException {
+        try {
+            issued.verify(certificate.getPublicKey());
+            return PeerIdentity.of(issued);
+        } catch (GeneralSecurityException e) {
+            throw new IOException("a certificate was not issued by this cluster's authority", e);
+        }
+    }
+
+    private X509Certificate certifyNow(
+            String name, Role role, GeneralNames names, PublicKey publicKey) throws IOException {
         Instant now = Instant.now();
         Instant from = now.minus(PeerIdentity.BACKDATED);
-        Instant to = now.plus(RENEWED_VALIDITY);
         try {
-            X509Certificate issued = certify(name, role, List.of(), volumes, from, to, publicKey);
-            PemFile.write(directory.resolve(name + ".crt"), issued);
-            return issued;
+            return certify(name, role, names, from, now.plus(RENEWED_VALIDITY), publicKey);
         } catch (GeneralSecurityException | OperatorCreationException e) {
             throw new IOException(
                     "cannot issue a certificate for " + name + ": " + e.getMessage(), e);
@@ -254,7 +302,34 @@ public final class CertificateAuthority {
 
     /** Whether the directory has a certificate of this name. */
     public boolean isIssued(String name) {
-        return Files.exists(directory.resolve(name + ".crt"));
+        return isUsable(name) && Files.exists(directory.resolve(name + ".crt"));
+    }
+
+    /** The last certificate of this name. Null: the directory has none. */
+    public @Nullable X509Certificate issued(String name) throws IOException {
+        return isIssued(name)
+                ? TlsIdentity.readCertificate(directory.resolve(name + ".crt"))
+                : null;
+    }
+
+    /** The names of all certificates in the directory. */
+    public List<String> issuedNames() throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.map(file -> file.getFileName().toString())
+                    .filter(file -> file.endsWith(".crt"))
+                    .map(file -> file.substring(0, file.length() - ".crt".length()))
+                    .filter(CertificateAuthority::isUsable)
+                    .toList();
+        }
+    }
+
+    /** The base with the lowest number from 1 that is neither issued nor taken. */
+    public String freeName(String base, Set<String> taken) {
+        int number = 1;
+        while (isIssued(base + number) || taken.contains(base + number)) {
+            number++;
+        }
+        return base + number;
     }
 
     /** Whether a certificate can have this name: letters, digits, '.', '-', '_', not 'ca'. */
@@ -274,8 +349,7 @@ public final class CertificateAuthority {
     private X509Certificate certify(
             String name,
             Role role,
-            Collection<String> hosts,
-            Collection<String> volumes,
+            GeneralNames names,
             Instant from,
             Instant to,
             PublicKey publicKey)
@@ -308,13 +382,12 @@ public final class CertificateAuthority {
                 Extension.authorityKeyIdentifier,
                 false,
                 extensions.createAuthorityKeyIdentifier(certificate));
-        builder.addExtension(
-                Extension.subjectAlternativeName, false, alternativeNames(hosts, volumes));
+        builder.addExtension(Extension.subjectAlternativeName, false, names);
         return sign(builder, key);
     }
 
     private static GeneralNames alternativeNames(
-            Collection<String> hosts, Collection<String> volumes) {
+            Collection<String> hosts, Collection<String> volumes, long issuedMs) {
         Set<String> all = new LinkedHashSet<>(List.of("localhost", "127.0.0.1", "::1"));
         all.addAll(hosts);
         List<GeneralName> names = new ArrayList<>();
@@ -323,12 +396,14 @@ public final class CertificateAuthority {
             names.add(new GeneralName(address ? GeneralName.iPAddress : GeneralName.dNSName, host));
         }
         for (String volume : volumes) {
-            names.add(
-                    new GeneralName(
-                            GeneralName.uniformResourceIdentifier,
-                            PeerIdentity.nameOfVolume(volume)));
+            names.add(uri(PeerIdentity.nameOfVolume(volume)));
         }
+        names.add(uri(PeerIdentity.nameOfIssue(issuedMs)));
         return new GeneralNames(names.toArray(GeneralName[]::new));
+    }
+
+    private static GeneralName uri(String name) {
+        return new GeneralName(GeneralName.uniformResourceIdentifier, name);
     }
 
     private static X509Certificate sign(JcaX509v3CertificateBuilder builder, PrivateKey key)

@@ -29,22 +29,13 @@ public record KeyRequest(PrivateKey key, byte[] encoded) {
     public static KeyRequest create() throws IOException {
         try {
             KeyPair pair = keyPair();
-            return of(pair.getPrivate(), pair.getPublic());
-        } catch (GeneralSecurityException e) {
-            throw new IOException("cannot make a key: " + e.getMessage(), e);
-        }
-    }
-
-    /** A request for another certificate of a key that exists. */
-    public static KeyRequest of(PrivateKey key, PublicKey publicKey) throws IOException {
-        try {
             var subject = new X500Principal("O=Keelfs");
             var request =
-                    new JcaPKCS10CertificationRequestBuilder(subject, publicKey)
-                            .build(new JcaContentSignerBuilder(SIGNATURE).build(key));
-            return new KeyRequest(key, request.getEncoded());
-        } catch (OperatorCreationException e) {
-            throw new IOException("cannot use this key: " + e.getMessage(), e);
+                    new JcaPKCS10CertificationRequestBuilder(subject, pair.getPublic())
+                            .build(new JcaContentSignerBuilder(SIGNATURE).build(pair.getPrivate()));
+            return new KeyRequest(pair.getPrivate(), request.getEncoded());
+        } catch (GeneralSecurityException | OperatorCreationException e) {
+            throw new IOException("cannot make a key: " + e.getMessage(), e);
         }
     }
 

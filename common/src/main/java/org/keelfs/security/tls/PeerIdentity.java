@@ -9,6 +9,7 @@ import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
@@ -24,8 +25,8 @@ import javax.naming.ldap.LdapName;
  * @param role the organisational unit of the subject
  * @param commonName the common name of the subject
  * @param fingerprint SHA-256 of the encoded certificate, lower-case hex
- * @param issuedMs when the certificate was issued, milliseconds since 1970, rounded down to a
- *     second
+ * @param issuedMs when the first certificate of this key was issued, milliseconds since 1970. A
+ *     renewal keeps this time, so a revocation also covers the renewals that come after it.
  * @param volumes names of the volumes that a client may use; empty: all
  */
 public record PeerIdentity(
@@ -38,6 +39,9 @@ public record PeerIdentity(
 
     /** Begins the alternative names of a certificate that name volumes. */
     private static final String VOLUME = "keelfs:volume:";
+
+    /** Begins the alternative name that has {@link #issuedMs}. */
+    private static final String ISSUED = "keelfs:issued:";
 
     /** Number of the type uniformResourceIdentifier (RFC 5280, section 4.2.1.6). */
     private static final int URI = 6;
@@ -65,7 +69,7 @@ public record PeerIdentity(
                 roleOf(role, subject),
                 commonName,
                 fingerprintOf(certificate),
-                certificate.getNotBefore().getTime() + BACKDATED.toMillis(),
+                issuedMsOf(certificate),
                 volumesOf(certificate));
     }
 
@@ -74,16 +78,42 @@ public record PeerIdentity(
         return VOLUME + URLEncoder.encode(volume, StandardCharsets.UTF_8);
     }
 
+    /** The alternative name that says when the first certificate of a key was issued. */
+    public static String nameOfIssue(long issuedMs) {
+        return ISSUED + issuedMs;
+    }
+
+    /** Certificates that another tool has made lack the alternative name. */
+    private static long issuedMsOf(X509Certificate certificate) throws CertificateException {
+        List<String> times = namesAfter(ISSUED, certificate);
+        try {
+            return times.isEmpty()
+                    ? certificate.getNotBefore().getTime() + BACKDATED.toMillis()
+                    : Long.parseLong(times.getFirst());
+        } catch (NumberFormatException e) {
+            throw new CertificateException("unreadable time of issue " + times, e);
+        }
+    }
+
     private static Set<String> volumesOf(X509Certificate certificate) throws CertificateException {
         Set<String> volumes = new TreeSet<>();
-        Collection<List<?>> names = certificate.getSubjectAlternativeNames();
-        for (List<?> name : names == null ? List.<List<?>>of() : names) {
-            if (name.get(0).equals(URI) && name.get(1).toString().startsWith(VOLUME)) {
-                String encoded = name.get(1).toString().substring(VOLUME.length());
-                volumes.add(URLDecoder.decode(encoded, StandardCharsets.UTF_8));
-            }
+        for (String encoded : namesAfter(VOLUME, certificate)) {
+            volumes.add(URLDecoder.decode(encoded, StandardCharsets.UTF_8));
         }
         return volumes;
+    }
+
+    /** The alternative names that begin with a prefix, without the prefix. */
+    private static List<String> namesAfter(String prefix, X509Certificate certificate)
+            throws CertificateException {
+        List<String> found = new ArrayList<>();
+        Collection<List<?>> names = certificate.getSubjectAlternativeNames();
+        for (List<?> name : names == null ? List.<List<?>>of() : names) {
+            if (name.get(0).equals(URI) && name.get(1).toString().startsWith(prefix)) {
+                found.add(name.get(1).toString().substring(prefix.length()));
+            }
+        }
+        return found;
     }
 
     /**

@@ -70,6 +70,26 @@ class CertificateAuthorityTest {
     }
 
     @Test
+    void anAuthorityWhoseKeyIsElsewhereIsNotReplaced() throws Exception {
+        CertificateAuthority.create(directory);
+        Files.delete(directory.resolve("ca.key"));
+        assertThrows(
+                FileAlreadyExistsException.class, () -> CertificateAuthority.create(directory));
+    }
+
+    @Test
+    void aRenewalKeepsHostsVolumesAndTheTimeOfIssue() throws Exception {
+        var authority = CertificateAuthority.create(directory);
+        var old = authority.issue("c", Role.CLIENT, List.of("keel.example"), List.of("main"));
+        var fresh = authority.renew(old.certificate());
+        assertEquals(old.certificate().getPublicKey(), fresh.getPublicKey());
+        assertEquals(
+                List.copyOf(old.certificate().getSubjectAlternativeNames()),
+                List.copyOf(fresh.getSubjectAlternativeNames()));
+        assertEquals(old.self().issuedMs(), authority.holderOf(fresh).issuedMs());
+    }
+
+    @Test
     void badNamesAreRefused() throws Exception {
         var authority = CertificateAuthority.create(directory);
         for (var name : List.of("", "ca", "../x", "a b", "a=b", ".hidden")) {

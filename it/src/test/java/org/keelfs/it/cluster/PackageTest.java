@@ -33,10 +33,17 @@ final class PackageTest {
             keelfs cluster create --name prod --host 127.0.0.1 --node /disk1 --node /disk2 --node /disk3
             keelfs status --wait-nodes 3 --timeout 60
             keelfs node list | grep -c ' up ' | grep -x 3
-            # A storage node can renew its certificate, and cannot read the authority's key.
-            inside="nsenter --mount --target $(systemctl show --value --property MainPID keelfs-node@1) runuser -u keelfs --"
-            $inside touch /var/lib/keelfs/pki/new
-            if $inside cat /var/lib/keelfs/pki/ca.key; then exit 1; fi
+            # A storage node can renew its certificate. It reads no other key, not even outside of its sandbox.
+            node_pid=$(systemctl show --value --property MainPID keelfs-node@1)
+            server_pid=$(systemctl show --value --property MainPID keelfs-metadata)
+            as_node="runuser -u $(stat -c %U /proc/$node_pid) --"
+            nsenter --mount --target $node_pid $as_node touch /var/lib/keelfs-node/new
+            for secret in /var/lib/keelfs/pki/{ca,metadata1,admin,*-client1}.key /var/lib/keelfs/metadata1 \\
+                    /etc/keelfs/secret/volume.pass /proc/$server_pid/root/var/lib/keelfs/pki/ca.key; do
+                test -r "$secret"
+                if $as_node test -r "$secret"; then exit 1; fi
+            done
+            if keelfs cluster create --name prod --host 127.0.0.1 --node /var/lib; then exit 1; fi
             mount -t keelfs main /data
             if mount -t keelfs nothing /mnt; then exit 1; fi
             umount /data
@@ -100,7 +107,9 @@ final class PackageTest {
             keelfs volume info other
             keelfs config describe mount | grep metadata-port
             keelfs pki issue laptop=client
+            if keelfs cluster revoke lapdog; then exit 1; fi
             keelfs cluster revoke laptop
+            keelfs cluster certificates | grep 'laptop .* revoked'
             keelfs cluster invite | grep 'keelfs cluster join keelfs-'
             man1=$(ls /usr/share/man/man1/keelfs*.gz | wc -l)
             test "$man1" -ge 35

@@ -2,8 +2,10 @@ package org.keelfs.metadata.join;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -19,7 +21,12 @@ import org.keelfs.namespace.RevocationRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateRequest;
@@ -84,7 +91,7 @@ public final class CertificateService {
                 if (joins == null || joinPort == 0) {
                     throw new RpcException(RpcStatus.REFUSED, "this server has no join-port");
                 }
-                yield () -> rpc.reply(joins.invite(request, joinPort));
+                yield () -> rpc.reply(joins.invite(request, rpc.peer().identity(), joinPort));
             }
             case RENEW_CERTIFICATE -> {
                 var request = rpc.decode(RenewCertificateRequest.parser());
@@ -92,7 +99,11 @@ public final class CertificateService {
             }
             case REVOKE -> {
                 var request = rpc.decode(RevokeRequest.parser());
-                yield () -> revoke(rpc, request.getName());
+                yield () -> revoke(rpc, request);
+            }
+            case CERTIFICATES -> {
+                var request = rpc.decode(CertificatesRequest.parser());
+                yield () -> list(rpc, request.getAfter());
             }
             default -> throw new RpcException(RpcStatus.REFUSED, "not about certificates");
         };
@@ -104,8 +115,8 @@ public final class CertificateService {
             reply.setRefused("the metadata server has no authority: issue certificates by hand");
         } else {
             try {
-                byte[] key = request.getKey().toByteArray();
-                reply.setCertificate(ByteString.copyFrom(joins.renew(rpc.peer().identity(), key)));
+                byte[] old = request.getCertificate().toByteArray();
+                reply.setCertificate(ByteString.copyFrom(joins.renew(rpc.peer().identity(), old)));
             } catch (IOException e) {
                 reply.setRefused(String.valueOf(e.getMessage()));
             }
@@ -113,23 +124,64 @@ public final class CertificateService {
         rpc.reply(reply.build());
     }
 
-    private void revoke(RpcRequest rpc, String name) {
+    private KnownCertificates known() {
+        var authority = joins == null ? null : joins.authority();
+        return log.read(tables -> new KnownCertificates(tables, sessions.holders(), authority));
+    }
+
+    private void list(RpcRequest rpc, String after) {
+        KnownCertificates known = known();
+        signing.execute(
+                () -> {
+                    try {
+                        var reply = CertificatesReply.newBuilder();
+                        rpc.reply(reply.addAllCertificates(known.after(after)).build());
+                    } catch (UncheckedIOException e) {
+                        rpc.fail(RpcStatus.FAILED, "cannot list certificates: " + e.getCause());
+                    }
+                });
+    }
+
+    /** The revocation that an administrator asks for. Throws when it is refused. Reads files. */
+    private RevokeCommand revocation(
+            RevokeRequest request, String caller, KnownCertificates known) {
+        String name = request.getName();
         boolean usable =
                 !name.isEmpty()
                         && name.length() <= MessageLimits.CERTIFICATE_NAME_MAX
                         && name.chars().allMatch(c -> c > ' ' && c < 127);
-        if (!usable || name.equals(rpc.peer().commonName())) {
-            rpc.reply(
-                    refused(
-                            new FsException(
-                                    Errno.EINVAL,
-                                    usable
-                                            ? "this is the certificate that you use"
-                                            : "no certificate has the name '" + name + "'")));
-            return;
+        if (!usable) {
+            throw new FsException(Errno.EINVAL, "no certificate can have this name");
         }
+        if (name.equals(caller)) {
+            throw new FsException(Errno.EINVAL, "this is the certificate that you use");
+        }
+        if (!request.getForce() && !known.has(name)) {
+            throw new FsException(
+                    Errno.ENOENT,
+                    "no certificate has the name '%s'; `keelfs cluster certificates` lists them"
+                            .formatted(name));
+        }
+        CertificateStatus last = known.describe(name);
+        if (!request.getForce() && last.getRole().equalsIgnoreCase(Role.METADATA.name())) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "all storage nodes would refuse the metadata server until it has a new"
+                            + " certificate; --force revokes it all the same");
+        }
+        // The issuer's clock may have been ahead. A certificate that is valid now is covered.
+        long nowMs = clock.wallNs() / 1_000_000;
+        long latestMs = nowMs + PeerIdentity.BACKDATED.toMillis();
+        return new RevokeCommand(name, Math.clamp(last.getIssuedMs(), nowMs, latestMs));
+    }
+
+    private void revoke(RpcRequest rpc, RevokeRequest request) {
+        String name = request.getName();
+        KnownCertificates known = known();
         var _ =
-                log.submit(new RevokeCommand(name, clock.wallNs() / 1_000_000))
+                CompletableFuture.supplyAsync(
+                                () -> revocation(request, rpc.peer().commonName(), known), signing)
+                        .thenComposeAsync(command -> log.submit(command), executor)
                         .thenCompose(done -> log.force(done.position()).thenApply(_ -> done))
                         .whenCompleteAsync(
                                 (done, failure) -> {

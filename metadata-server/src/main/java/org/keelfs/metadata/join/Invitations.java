@@ -5,6 +5,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 
 /**
@@ -12,20 +13,23 @@ import org.keelfs.wire.proto.MetadataProto.InviteRequest;
  * restart of the server ends them. Thread-safe.
  */
 final class Invitations {
-    private record Invitation(InviteRequest request, long expiresNs) {}
+    /**
+     * @param inviter the administrator who has asked for it
+     */
+    record Invitation(InviteRequest request, PeerIdentity inviter, long expiresNs) {}
 
     private final Map<ByteString, Invitation> open = new HashMap<>();
 
-    synchronized void add(InviteRequest request, long nowNs) {
+    synchronized void add(InviteRequest request, PeerIdentity inviter, long nowNs) {
         open.values().removeIf(invitation -> nowNs - invitation.expiresNs >= 0);
         long lifeNs = TimeUnit.MINUTES.toNanos(request.getMinutes());
-        open.put(request.getProof(), new Invitation(request, nowNs + lifeNs));
+        open.put(request.getProof(), new Invitation(request, inviter, nowNs + lifeNs));
     }
 
     /** An open invitation. Null: there is none, it was used before, or its time is over. */
-    synchronized @Nullable InviteRequest find(ByteString proof, long nowNs) {
+    synchronized @Nullable Invitation find(ByteString proof, long nowNs) {
         Invitation invitation = open.get(proof);
-        return invitation == null || nowNs - invitation.expiresNs >= 0 ? null : invitation.request;
+        return invitation == null || nowNs - invitation.expiresNs >= 0 ? null : invitation;
     }
 
     /** Uses an invitation up. */

@@ -3,15 +3,19 @@ package org.keelfs.metadata.join;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.security.cert.CertificateEncodingException;
+import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
@@ -35,30 +39,34 @@ public final class JoinService {
     private final Invitations invitations = new Invitations();
     private final CertificateAuthority authority;
     private final Supplier<Set<String>> nodeNames;
+    private final Predicate<PeerIdentity> revoked;
     private final Clock clock;
     private final int metadataPort;
 
     /**
      * @param nodeNames names of all storage nodes on record; may wait
+     * @param revoked whether the certificate of this holder is revoked
      * @param metadataPort for machines that have joined
      */
     public JoinService(
             CertificateAuthority authority,
             Supplier<Set<String>> nodeNames,
+            Predicate<PeerIdentity> revoked,
             Clock clock,
             int metadataPort) {
         this.authority = authority;
         this.nodeNames = nodeNames;
+        this.revoked = revoked;
         this.clock = clock;
         this.metadataPort = metadataPort;
     }
 
     /**
-     * Opens an invitation.
+     * Opens an invitation. It ends when the certificate of the inviter is revoked.
      *
      * @param port at which the machine can join
      */
-    InviteReply invite(InviteRequest request, int port) {
+    InviteReply invite(InviteRequest request, PeerIdentity inviter, int port) {
         var reply = InviteReply.newBuilder();
         boolean usable =
                 request.getProof().size() == PROOF_BYTES
@@ -70,7 +78,7 @@ public final class JoinService {
             reply.setErrno(Errno.EINVAL.number())
                     .setMessage("an invitation is good for 1 to " + MINUTES_MAX + " minutes");
         } else {
-            invitations.add(request, clock.nanoTime());
+            invitations.add(request, inviter, clock.nanoTime());
             reply.setPort(port);
         }
         return reply.build();
@@ -83,18 +91,13 @@ public final class JoinService {
      * @param from address of the machine, for the log
      */
     synchronized JoinReply join(JoinRequest request, String from) {
-        InviteRequest invitation = invitations.find(request.getProof(), clock.nanoTime());
-        if (invitation == null) {
+        var open = invitations.find(request.getProof(), clock.nanoTime());
+        if (open == null || revoked.test(open.inviter())) {
             return refused(
                     from,
                     "this token was used, or its time is over; `keelfs cluster invite` prints another");
         }
-        if (invitation.getOnlyClient() && request.getNodeKeysCount() > 0) {
-            return refused(from, "this token is for clients only");
-        }
-        if (!request.getClientKey().isEmpty() && invitation.getVolumesCount() == 0) {
-            return refused(from, "this token names no volume for a client");
-        }
+        InviteRequest invitation = open.request();
         String machine = request.getMachine();
         if (machine.length() > MACHINE_CHARS_MAX || !machine.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
             return refused(from, "a machine has a name of letters, digits and dashes");
@@ -104,21 +107,73 @@ public final class JoinService {
                     from, "a machine has at most " + MessageLimits.JOINING_NODES_MAX + " nodes");
         }
         try {
+            requireAllowed(request, invitation);
             JoinReply reply = issue(request, invitation, from);
             invitations.use(request.getProof());
             return reply;
         } catch (IOException | CertificateEncodingException e) {
-            LOG.warn("{} cannot join", from, e);
             return refused(from, String.valueOf(e.getMessage()));
         }
     }
 
-    /** Another certificate for the holder of one, DER. */
-    public synchronized byte[] renew(PeerIdentity holder, byte[] request) throws IOException {
+    private void requireAllowed(JoinRequest request, InviteRequest invitation) throws IOException {
+        Set<Role> wanted = EnumSet.noneOf(Role.class);
+        if (request.getNodeKeysCount() > 0) {
+            wanted.add(Role.NODE);
+        }
+        if (!request.getClientKey().isEmpty()) {
+            wanted.add(Role.CLIENT);
+        }
+        for (ByteString expired : request.getExpiredList()) {
+            PeerIdentity holder = authority.holderOf(decoded(expired.toByteArray()));
+            if (revoked.test(holder)) {
+                throw new IOException(
+                        "the certificate of '" + holder.commonName() + "' is revoked");
+            }
+            wanted.add(holder.role());
+        }
+        for (Role role : wanted) {
+            boolean allowed =
+                    switch (role) {
+                        case NODE -> invitation.getNodes();
+                        case CLIENT -> invitation.getVolumesCount() > 0;
+                        case METADATA, ADMIN ->
+                                throw new IOException("tokens are for storage nodes and clients");
+                    };
+            if (!allowed) {
+                throw new IOException(
+                        "this token is for %s only; `keelfs cluster invite` takes --node, --client or both"
+                                .formatted(role == Role.NODE ? "clients" : "storage nodes"));
+            }
+        }
+    }
+
+    /**
+     * Renews a certificate of the caller.
+     *
+     * @param certificate DER, as is the result
+     */
+    public synchronized byte[] renew(PeerIdentity caller, byte[] certificate) throws IOException {
+        X509Certificate old = decoded(certificate);
+        if (!authority.holderOf(old).subject().equals(caller.subject())) {
+            throw new IOException("this certificate has another holder");
+        }
         try {
-            return authority.renew(holder, request).getEncoded();
+            return authority.renew(old).getEncoded();
         } catch (CertificateEncodingException e) {
             throw new IOException("a new certificate has no encoding", e);
+        }
+    }
+
+    CertificateAuthority authority() {
+        return authority;
+    }
+
+    private static X509Certificate decoded(byte[] certificate) throws IOException {
+        try {
+            return TlsIdentity.certificateOf(certificate);
+        } catch (CertificateException e) {
+            throw new IOException("a certificate is garbled", e);
         }
     }
 
@@ -133,15 +188,20 @@ public final class JoinService {
                 JoinReply.newBuilder()
                         .setAuthority(encoded(authority.certificate()))
                         .setMetadataPort(metadataPort);
+        for (ByteString expired : request.getExpiredList()) {
+            X509Certificate fresh = authority.renew(decoded(expired.toByteArray()));
+            reply.addRenewed(encoded(fresh));
+            LOG.info("{} joins again as {}", from, authority.holderOf(fresh).commonName());
+        }
         Set<String> taken = nodeNames.get();
         for (ByteString key : request.getNodeKeysList()) {
-            String name = freeName(request.getMachine() + "-node", taken);
+            String name = authority.freeName(request.getMachine() + "-node", taken);
             reply.addNodeCertificates(
                     encoded(authority.issue(name, Role.NODE, List.of(), key.toByteArray())));
             LOG.info("{} joins with the storage node {}", from, name);
         }
         if (!request.getClientKey().isEmpty()) {
-            String name = freeName(request.getMachine() + "-client", taken);
+            String name = authority.freeName(request.getMachine() + "-client", taken);
             reply.setClientCertificate(
                             encoded(
                                     authority.issue(
@@ -154,14 +214,6 @@ public final class JoinService {
             LOG.info("{} joins as the client {}", from, name);
         }
         return reply.build();
-    }
-
-    private String freeName(String base, Set<String> taken) {
-        int number = 1;
-        while (authority.isIssued(base + number) || taken.contains(base + number)) {
-            number++;
-        }
-        return base + number;
     }
 
     private static ByteString encoded(X509Certificate certificate)

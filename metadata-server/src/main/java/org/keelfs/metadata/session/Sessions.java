@@ -13,6 +13,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.PeerIdentity;
 
 /** The open sessions and their connections. Confined to the service's executor. */
 public final class Sessions {
@@ -129,6 +130,14 @@ public final class Sessions {
         return open.values().stream()
                 .filter(s -> s.peers.stream().anyMatch(p -> p.commonName().equals(commonName)))
                 .map(Session::id)
+                .toList();
+    }
+
+    /** The holders of the certificates that sessions are connected with. */
+    public List<PeerIdentity> holders() {
+        return open.values().stream()
+                .flatMap(s -> s.peers.stream())
+                .map(RpcPeer::identity)
                 .toList();
     }
 

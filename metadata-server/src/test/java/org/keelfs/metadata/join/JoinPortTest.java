@@ -10,8 +10,11 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.junit.jupiter.api.AfterEach;
@@ -36,8 +39,12 @@ final class JoinPortTest {
     private static final int TIMEOUT_MS = 10_000;
     private static final int METADATA_PORT = 7440;
 
+    private static final PeerIdentity ADMIN =
+            new PeerIdentity(Role.ADMIN, "admin", "", 0, Set.of());
+
     @TempDir Path directory;
 
+    private final Set<String> revoked = ConcurrentHashMap.newKeySet();
     private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private CertificateAuthority authority;
     private JoinService service;
@@ -48,7 +55,13 @@ final class JoinPortTest {
     void listen() throws IOException {
         authority = CertificateAuthority.create(directory, "prod");
         TlsIdentity identity = authority.issue("metadata1", Role.METADATA, List.of());
-        service = new JoinService(authority, () -> Set.of("a-node2"), Clock.SYSTEM, METADATA_PORT);
+        service =
+                new JoinService(
+                        authority,
+                        () -> Set.of("a-node2"),
+                        holder -> revoked.contains(holder.commonName()),
+                        Clock.SYSTEM,
+                        METADATA_PORT);
         port =
                 new JoinPort(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
@@ -66,26 +79,37 @@ final class JoinPortTest {
     }
 
     private OneTimeSecret invited(boolean onlyClient) {
+        return invited(!onlyClient, List.of("main"));
+    }
+
+    private OneTimeSecret invited(boolean nodes, List<String> volumes) {
         OneTimeSecret secret = OneTimeSecret.random();
         var request =
                 InviteRequest.newBuilder()
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(1)
-                        .setOnlyClient(onlyClient)
-                        .addVolumes("main");
-        assertEquals(number, service.invite(request.build(), number).getPort());
+                        .setNodes(nodes)
+                        .addAllVolumes(volumes);
+        assertEquals(number, service.invite(request.build(), ADMIN, number).getPort());
         return secret;
     }
 
     private JoinReply join(OneTimeSecret secret, int nodes) throws IOException {
-        var request =
-                JoinRequest.newBuilder()
-                        .setProof(ByteString.copyFrom(secret.proof()))
-                        .setMachine("a");
+        var request = JoinRequest.newBuilder();
         for (int i = 0; i < nodes; i++) {
             request.addNodeKeys(ByteString.copyFrom(KeyRequest.create().encoded()));
         }
         request.setClientKey(ByteString.copyFrom(KeyRequest.create().encoded()));
+        return send(secret, request);
+    }
+
+    private JoinReply joinAgain(OneTimeSecret secret, TlsIdentity expired) throws Exception {
+        var encoded = ByteString.copyFrom(expired.certificate().getEncoded());
+        return send(secret, JoinRequest.newBuilder().addExpired(encoded));
+    }
+
+    private JoinReply send(OneTimeSecret secret, JoinRequest.Builder request) throws IOException {
+        request.setProof(ByteString.copyFrom(secret.proof())).setMachine("a");
         String fingerprint = PeerIdentity.fingerprintOf(authority.certificate());
         var token = new JoinToken("127.0.0.1", number, fingerprint, secret);
         try (var connection = JoinConnection.connect(token, TIMEOUT_MS)) {
@@ -120,6 +144,37 @@ final class JoinPortTest {
     }
 
     @Test
+    void aTokenForStorageNodesBringsNoClient() throws IOException {
+        assertTrue(join(invited(true, List.of()), 1).getRefused().contains("storage nodes only"));
+    }
+
+    @Test
+    void theTokensOfARevokedAdministratorAreWorthless() throws IOException {
+        OneTimeSecret secret = invited(false);
+        revoked.add("admin");
+        assertEquals(0, join(secret, 1).getNodeCertificatesCount());
+    }
+
+    private TlsIdentity expired(String name, Role role) throws IOException {
+        Instant end = Instant.now().minus(Duration.ofDays(1));
+        return authority.issue(name, role, List.of(), List.of(), end.minusSeconds(60), end);
+    }
+
+    @Test
+    void aTokenRenewsAnExpiredCertificateOfItsRoleUnlessThatIsRevoked() throws Exception {
+        TlsIdentity node = expired("a-node2", Role.NODE);
+        assertTrue(joinAgain(invited(true), node).getRefused().contains("clients only"));
+        assertEquals(0, joinAgain(invited(false), expired("root", Role.ADMIN)).getRenewedCount());
+        ByteString renewed = joinAgain(invited(false), node).getRenewed(0);
+        var fresh = TlsIdentity.certificateOf(renewed.toByteArray());
+        fresh.checkValidity();
+        assertEquals(node.certificate().getPublicKey(), fresh.getPublicKey());
+        assertEquals(node.self().subject(), identity(renewed).subject());
+        revoked.add("a-node2");
+        assertTrue(joinAgain(invited(false), node).getRefused().contains("revoked"));
+    }
+
+    @Test
     void aMachineThatWasRefusedMayTryAgain() throws IOException {
         OneTimeSecret secret = invited(true);
         assertTrue(join(secret, 1).getRefused().contains("clients only"));
@@ -133,9 +188,9 @@ final class JoinPortTest {
         ByteString proof = ByteString.copyFrom(new byte[32]);
         var request = InviteRequest.newBuilder().setProof(proof).setMinutes(1).build();
         long minuteNs = 60_000_000_000L;
-        invitations.add(request, 0);
+        invitations.add(request, ADMIN, 0);
         assertEquals(null, invitations.find(proof, minuteNs));
-        assertEquals(request, invitations.find(proof, minuteNs - 1));
+        assertEquals(request, invitations.find(proof, minuteNs - 1).request());
     }
 
     @Test

@@ -1,0 +1,131 @@
+package org.keelfs.it.cluster;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/** Runs the command line on the machines of a {@link MachineRoom}, each with its directory. */
+final class Machines {
+    /** Time for a cluster to come up. */
+    static final Duration SETUP = Duration.ofSeconds(120);
+
+    private static final Duration COMMAND = Duration.ofSeconds(60);
+
+    private final List<Process> running = new ArrayList<>();
+    private final Path directory;
+    private final Cluster settings;
+    private final MachineRoom room;
+
+    Machines(Path directory, int count) throws IOException {
+        this.directory = directory;
+        settings = Cluster.builder().prepare(directory.resolve("settings"));
+        room = MachineRoom.make(count);
+    }
+
+    /** The servers and mounts end in order, and then the network. */
+    void close() throws Exception {
+        for (Process process : List.copyOf(running).reversed()) {
+            stop(process);
+        }
+        room.close();
+    }
+
+    void stop(Process process) throws InterruptedException {
+        running.remove(process);
+        process.destroy();
+        if (!process.waitFor(COMMAND.toSeconds(), TimeUnit.SECONDS)) {
+            process.descendants().forEach(ProcessHandle::destroyForcibly);
+            process.destroyForcibly();
+        }
+    }
+
+    Path home(int machine) {
+        return directory.resolve("machine" + machine);
+    }
+
+    private List<String> command(int machine, String... arguments) {
+        var command = new ArrayList<>(room.enter(machine));
+        command.add(Path.of(System.getProperty("keelfs.root"), "scripts/keelfs").toString());
+        command.addAll(List.of(arguments));
+        return command;
+    }
+
+    private static String[] withHome(Path home, String... arguments) {
+        var all = new ArrayList<>(List.of(arguments));
+        all.addAll(List.of("--dir", home.toString()));
+        return all.toArray(String[]::new);
+    }
+
+    Shell.Result run(int machine, String... arguments) {
+        return runIn(home(machine), machine, arguments);
+    }
+
+    Shell.Result runIn(Path home, int machine, String... arguments) {
+        return Shell.run(
+                directory,
+                settings.environment(),
+                command(machine, withHome(home, arguments)),
+                COMMAND);
+    }
+
+    Process start(int machine, String... arguments) throws IOException {
+        return startAlone(machine, withHome(home(machine), arguments));
+    }
+
+    /** Starts a command without {@code --dir}. */
+    Process startAlone(int machine, String... arguments) throws IOException {
+        var builder =
+                new ProcessBuilder(command(machine, arguments))
+                        .redirectInput(Path.of("/dev/null").toFile())
+                        .redirectOutput(directory.resolve("output" + machine).toFile())
+                        .redirectError(directory.resolve("errors" + machine).toFile());
+        builder.environment().putAll(settings.environment());
+        running.add(builder.start());
+        return running.getLast();
+    }
+
+    /** Of the commands that `cluster create` has printed on the first machine. */
+    List<String> tokens() {
+        return read(directory.resolve("output1")).lines().map(Machines::tokenOf).toList();
+    }
+
+    static String tokenOf(String command) {
+        return command.strip().replace("keelfs cluster join ", "");
+    }
+
+    /** Standard error of the command that was started last on this machine. */
+    String errors(int machine) {
+        return read(directory.resolve("errors" + machine));
+    }
+
+    boolean isMounted(int machine) {
+        return read(Path.of("/proc/self/mountinfo"))
+                .contains(home(machine).resolve("mnt").toString());
+    }
+
+    private static String read(Path file) {
+        try {
+            return Files.readString(file);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** Waits for a condition. Fails if a command that was started ends meanwhile. */
+    void await(String forWhat, BooleanSupplier condition) {
+        Cluster.await(SETUP, forWhat, () -> !ended().isEmpty() || condition.getAsBoolean());
+        assertEquals(List.of(), ended(), "while waiting for " + forWhat);
+    }
+
+    private List<Process> ended() {
+        return running.stream().filter(process -> !process.isAlive()).toList();
+    }
+}
