@@ -24,7 +24,8 @@ import org.keelfs.register.Hint;
  * @param replicas the replica set in force
  * @param membersSince epoch in which that set was committed
  * @param references places in chunk maps, and copies of this chunk that are not recorded OPEN
- * @param hint for the seal of the next epoch (R4), or null. Only an epoch without a writer has one
+ * @param hint for the next seal (R4), or null. Its digest is that of the chunk's contents, so it is
+ *     kept until the chunk gets a writer
  * @param lastWriter session that got the last layout for writing, 0 for none
  * @param exposed an evicted session could still reach the chunk: it is fenced before it is dropped
  *     (R11)
@@ -82,10 +83,10 @@ public record ChunkRow(
                 0);
     }
 
-    /** The chunk in a fresh epoch: not open, without a hint. */
+    /** The chunk in a fresh epoch: not open. */
     public ChunkRow withEpoch(long freshEpoch) {
         return with(
-                freshEpoch, false, replicas, membersSince, references, null, lastWriter, exposed);
+                freshEpoch, false, replicas, membersSince, references, hint, lastWriter, exposed);
     }
 
     /** A majority is sealed in the epoch, so no evicted session reaches the chunk any more. */
@@ -98,7 +99,8 @@ public record ChunkRow(
     }
 
     public ChunkRow withLastWriter(long session) {
-        return with(epoch, opened, replicas, membersSince, references, hint, session, exposed);
+        Hint kept = session == 0 ? hint : null;
+        return with(epoch, opened, replicas, membersSince, references, kept, session, exposed);
     }
 
     /**

@@ -1,6 +1,8 @@
 package org.keelfs.namespace;
 
+import java.util.List;
 import org.keelfs.model.NodeId;
+import org.keelfs.register.Muteness;
 
 /**
  * A storage node as it last registered. Only its own registrations and its removal change the row.
@@ -15,8 +17,8 @@ import org.keelfs.model.NodeId;
  * @param lastStart random id of the start that registered last
  * @param registration number drawn for its last registration, greater each time
  * @param logEnd the greatest end of its durable log that it reported since then
- * @param muteEpoch the store lost data (R12), and its seals before this epoch do not count; 0 for
- *     none
+ * @param mute the chunks for which the store has no vote (R12)
+ * @param replaced stores that a copy has replaced, the latest last
  * @param draining an administrator wants it empty, or its disk fails: its chunks move to other
  *     nodes
  * @param machine what fails together with the node inside of its rack; empty: a machine of its own
@@ -35,11 +37,20 @@ public record NodeRow(
         long lastStart,
         long registration,
         long logEnd,
-        long muteEpoch,
+        Muteness mute,
+        List<Replaced> replaced,
         boolean draining,
         String machine,
         int replacement,
         long maintainedUntilMs) {
+    /**
+     * What the row said of a store when another copy of it registered. The store keeps its votes if
+     * it comes back.
+     *
+     * @param epoch in which the other copy registered
+     */
+    public record Replaced(long lastStart, long logEnd, Muteness mute, long epoch) {}
+
     /** The node reported a longer log. */
     public NodeRow withLogEnd(long end) {
         return with(gone, end, draining, replacement, maintainedUntilMs);
@@ -80,7 +91,8 @@ public record NodeRow(
                 lastStart,
                 registration,
                 newLogEnd,
-                muteEpoch,
+                mute,
+                replaced,
                 newDraining,
                 machine,
                 newReplacement,

@@ -1,6 +1,7 @@
 package org.keelfs.register;
 
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
@@ -54,6 +55,9 @@ public class ChunkSession {
     /** Digest of a replica that missed nothing; null: not known. */
     private @Nullable Digest digest;
 
+    /** The sectors written so far, while the chunk is new and none was written twice. Else null. */
+    private @Nullable BitSet writtenOnce;
+
     private static final class ReplicaView {
         final NodeId node;
         boolean sealed;
@@ -89,6 +93,7 @@ public class ChunkSession {
         this.lastCounter = countersBefore;
         this.sectorsWritten = before == null ? 0 : before.sectors();
         this.digest = before == null ? null : before.digest();
+        this.writtenOnce = created ? new BitSet() : null;
         for (NodeId node : grant.set().nodes()) {
             var replica = new ReplicaView(node);
             replica.sealed = sealed.contains(node);
@@ -153,8 +158,16 @@ public class ChunkSession {
         sectorsWritten += run.count();
         // A replica that answers the write is sealed.
         boolean alone = replicas.stream().allMatch(ReplicaView::missedNothing);
-        lastAlone = alone ? timestamp : null;
-        digest = null;
+        var once = writtenOnce;
+        if (once != null && once.get(run.first(), run.end()).isEmpty()) {
+            // The digest follows from the writes, so it rests on the word of no replica.
+            once.set(run.first(), run.end());
+            digest = SectorHash.of(run, timestamp).xor(digest == null ? Digest.EMPTY : digest);
+        } else {
+            writtenOnce = null;
+            lastAlone = alone ? timestamp : null;
+            digest = null;
+        }
         unsettled.put(run, timestamp, hole);
         for (ReplicaView replica : replicas) {
             if (!replica.lagging) {
@@ -191,10 +204,18 @@ public class ChunkSession {
         }
     }
 
-    /** A replica told its digest in the answer to this write. */
+    /**
+     * A replica told its digest in the answer to this write. It counts if no other replica differs.
+     */
     public void onDigest(Timestamp write, Digest told) {
-        if (write.equals(lastAlone)) {
+        if (!write.equals(lastAlone)) {
+            return;
+        }
+        if (digest == null || digest.equals(told)) {
             digest = told;
+        } else {
+            digest = null;
+            lastAlone = null;
         }
     }
 

@@ -11,11 +11,17 @@ import org.keelfs.model.ChunkId;
  * @param createdEpoch the epoch in which the chunk was created, if the request's epoch is that one:
  *     then a WRITE needs no seal; 0 otherwise
  * @param origin the origin of a copy that is not known to be OPEN yet; null otherwise
+ * @param heals whether the request is one of healing, whose seal ends with a commit of the set
  */
 public record Membership(
-        boolean member, long since, long createdEpoch, @Nullable CopySource origin) {
+        boolean member, long since, long createdEpoch, @Nullable CopySource origin, boolean heals) {
     /** An epoch later than any loss of data. */
     public static final long NEWEST = Long.MAX_VALUE;
+
+    /** Of a request of a mount. */
+    public Membership(boolean member, long since, long createdEpoch, @Nullable CopySource origin) {
+        this(member, since, createdEpoch, origin, false);
+    }
 
     /** Of a chunk that begins with zeros, at a node that never lost anything. */
     public Membership(boolean member, long createdEpoch) {
@@ -24,7 +30,7 @@ public record Membership(
 
     /** The same membership without an origin. */
     public Membership withoutOrigin() {
-        return new Membership(member, since, createdEpoch, null);
+        return new Membership(member, since, createdEpoch, null, heals);
     }
 
     /**

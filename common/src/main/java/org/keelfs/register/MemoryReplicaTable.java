@@ -19,7 +19,7 @@ public final class MemoryReplicaTable implements ReplicaTable {
     private final Map<ChunkId, Chunk> chunks = new LinkedHashMap<>();
     private long floor;
     private long floorPosition;
-    private long muteEpoch;
+    private Muteness muteness = Muteness.NONE;
 
     private static final class Chunk {
         ReplicaState state = ReplicaState.UNKNOWN;
@@ -146,14 +146,14 @@ public final class MemoryReplicaTable implements ReplicaTable {
         return floor;
     }
 
-    /** The node has lost data: it is mute since this epoch (R12). */
-    public void mute(long epoch) {
-        muteEpoch = epoch;
+    /** The node has lost data: it is mute (R12). */
+    public void mute(Muteness mute) {
+        muteness = mute;
     }
 
     @Override
-    public long muteEpoch() {
-        return muteEpoch;
+    public Muteness muteness() {
+        return muteness;
     }
 
     @Override

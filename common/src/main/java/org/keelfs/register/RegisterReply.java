@@ -64,7 +64,7 @@ public sealed interface RegisterReply {
         NO_SPACE,
         /** This replica of a copy does not have the contents of its origin yet. */
         UNCOPIED,
-        /** This node has lost data since this epoch (R12): it takes an INSTALL of a later one. */
+        /** This store may lack data of the chunk (R12): only healing gives it a vote again. */
         MUTE
     }
 }

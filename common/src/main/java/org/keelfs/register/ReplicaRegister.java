@@ -46,7 +46,7 @@ public class ReplicaRegister<R> {
             return;
         }
         var state = table.state(request.chunk());
-        if (isMute(membership, state)) {
+        if (isMute(membership) && !mends(request, membership)) {
             onMute(token, request, state, out);
         } else if (state == null) {
             onUnknown(token, request, membership, out);
@@ -65,35 +65,38 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * R12: whether this node was a member before it lost data, and no INSTALL has come since. Its
-     * sectors may be old or missing.
+     * R12: whether this store may lack what its node acknowledged as a member of this set. Only a
+     * commit of the set ends that, so the metadata server knows which copy of a store votes.
      */
-    protected boolean isMute(Membership membership, @Nullable ReplicaState state) {
-        return membership.since() < table.muteEpoch() && isOld(state);
+    protected boolean isMute(Membership membership) {
+        return table.muteness().covers(membership.since());
     }
 
-    private boolean isOld(@Nullable ReplicaState state) {
-        return state == null || state.sealed() < table.muteEpoch();
+    private boolean isOld(ReplicaState state) {
+        return state.sealed() < table.muteness().before();
     }
 
-    /**
-     * A mute replica gives no vote. It never answers STALE, which would end the epochs of living
-     * writers. Its sectors stay until the contents of a later epoch arrive.
-     */
+    /** Healing may read a mute replica and bring it up to date. None of this is a vote. */
+    private static boolean mends(RegisterRequest request, Membership membership) {
+        return membership.heals()
+                && switch (request) {
+                    case Stamps _, Fetch _, Stage _, Install _ -> true;
+                    case Promise _, Probe _, Read _, Write _ -> false;
+                };
+    }
+
+    /** A mute replica gives no vote. It ends the epoch of a writer only if it was sealed again. */
     private void onMute(
             R token, RegisterRequest request, @Nullable ReplicaState known, ReplicaEffects<R> out) {
-        if (request instanceof Read || request instanceof Write) {
+        if (known != null && !isOld(known) && request.epoch() < known.sealed()) {
+            out.reply(
+                    token,
+                    new RegisterReply.Stale(known.promised()),
+                    table.sealPosition(request.chunk()));
+        } else if (request instanceof Read || request instanceof Write) {
             out.reply(token, new RegisterReply.Unsealed(0), 0);
-        } else if (request.epoch() <= table.muteEpoch()) {
-            out.reply(token, new Refused(Reason.MUTE), 0);
-        } else if (request instanceof Stage || request instanceof Install) {
-            if (known != null) {
-                var _ = onDamaged(request.chunk(), out);
-            }
-            var now = table.state(request.chunk());
-            onUnusable(token, request, now == null ? ReplicaState.LOST : now, out);
         } else {
-            out.reply(token, new Refused(Reason.DAMAGED), 0);
+            out.reply(token, new Refused(Reason.MUTE), 0);
         }
     }
 
@@ -139,7 +142,7 @@ public class ReplicaRegister<R> {
         boolean stale = known == null ? request.epoch() <= table.floor() : fenced(request, known);
         return votes
                 && membership.member()
-                && !isMute(membership, known)
+                && !isMute(membership)
                 && !stale
                 && lacksOrigin(membership, known == null ? ReplicaState.UNKNOWN : known);
     }
@@ -491,19 +494,6 @@ public class ReplicaRegister<R> {
         long promised = Math.max(epoch, state.promised());
         var tombstone = new ReplicaState(Status.TOMBSTONE, promised, 0, Digest.EMPTY);
         return new DropOutcome.Dropped(out.append(new ReplicaRecord.Tombstone(chunk, tombstone)));
-    }
-
-    /**
-     * The store found that acknowledged data of this chunk is lost here: it keeps p and answers
-     * nothing until a later epoch is installed (R12). Returns the position that makes it durable.
-     */
-    long onDamaged(ChunkId chunk, ReplicaEffects<R> out) {
-        var state = table.state(chunk);
-        if (state == null || state.status() != Status.LIVE) {
-            return table.position(chunk);
-        }
-        var damaged = new ReplicaState(Status.DAMAGED, state.promised(), 0, Digest.EMPTY);
-        return out.append(new ReplicaRecord.State(chunk, damaged));
     }
 
     /** Checks the invariants of these chunks. They hold between any two inputs. */

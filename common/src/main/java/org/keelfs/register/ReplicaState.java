@@ -24,9 +24,6 @@ public record ReplicaState(Status status, long promised, long sealed, Digest dig
     /** Of a chunk that this node never had. */
     static final ReplicaState UNKNOWN = new ReplicaState(Status.LIVE, 0, 0, Digest.EMPTY);
 
-    /** Of a chunk that this node may have had and lost. */
-    static final ReplicaState LOST = new ReplicaState(Status.DAMAGED, 0, 0, Digest.EMPTY);
-
     /** With p raised to this epoch, if it is lower. */
     ReplicaState promising(long epoch) {
         return epoch > promised ? new ReplicaState(status, epoch, sealed, digest) : this;

@@ -17,13 +17,8 @@ public interface ReplicaTable {
     /** Highest epoch of a fenced deletion (R11), 0 at first. */
     long floor();
 
-    /**
-     * The epoch since which this node is mute (R12), or 0. No chunk was ever sealed in this epoch.
-     * The node has no vote on chunks that were sealed earlier, even on those that it does not have.
-     */
-    default long muteEpoch() {
-        return 0;
-    }
+    /** The chunks for which this node has no vote (R12), even those that it does not have. */
+    Muteness muteness();
 
     /** Timestamps in place in a range, ascending, holes included, cut to the range. */
     List<StampRun> stamps(ChunkId chunk, SectorRun range);

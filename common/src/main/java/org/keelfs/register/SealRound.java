@@ -25,7 +25,8 @@ public class SealRound extends AskingRound<SealOutcome> {
      *    member's own STAMPS are asked. Members that differ are left to catch-up while enough others agree.
      * 4. A majority of members sealed, and all that join: OPEN. A member that joined with nothing would be one more
      *    replica on paper only.
-     * A source that promised but falls silent before T is frozen is left out of Q if a majority remains. */
+     * A source that promised but falls silent before T is frozen is left out of Q if a majority remains.
+     * Any majority is a valid Q. So the round prefers one that agrees, and one replica that lies cannot decide T. */
     private final ChunkGrant grant;
     private final ReplicaSet voters;
 
@@ -45,24 +46,36 @@ public class SealRound extends AskingRound<SealOutcome> {
     private static final class Peer {
         RegisterReply.@Nullable Promised promise;
 
-        /** A tombstone or a damaged copy: no vote, and an INSTALL starts from nothing. */
+        /** A tombstone, or a damaged or mute copy: no vote. */
         boolean empty;
 
         boolean silent;
         boolean installed;
         @Nullable StampMap stamps;
         @Nullable FixTransfer transfer;
+
+        boolean isAwaited() {
+            return promise == null && !empty && !silent;
+        }
     }
 
     /** A seal that ends when a majority is sealed, and all members that the plan requires. */
     public SealRound(SealPlan plan) {
+        this(
+                plan,
+                plan.grant().set().nodes().stream()
+                        .filter(
+                                node ->
+                                        !plan.voters().contains(node)
+                                                || plan.whole().contains(node))
+                        .toList());
+    }
+
+    SealRound(SealPlan plan, List<NodeId> joining) {
         super(plan.times());
         this.grant = plan.grant();
         this.voters = plan.voters();
-        this.joining =
-                grant.set().nodes().stream()
-                        .filter(node -> !voters.contains(node) || plan.whole().contains(node))
-                        .toList();
+        this.joining = joining;
         this.hint = plan.hint();
         this.times = plan.times();
         this.stampsRequest =
@@ -96,9 +109,12 @@ public class SealRound extends AskingRound<SealOutcome> {
                 return;
             }
         }
-        boolean refused =
-                reply instanceof RegisterReply.Refused(var reason) && reason != Reason.DAMAGED;
-        if (refused) {
+        Reason refusal = reply instanceof RegisterReply.Refused(var reason) ? reason : null;
+        if (refusal == Reason.MUTE && request instanceof RegisterRequest.Promise) {
+            // The replica keeps its sectors. A healer may ask for them, and bring the difference.
+            peer.empty |= requests().take(from, request);
+            advance(nowNs, out);
+        } else if (refusal != null && refusal != Reason.DAMAGED) {
             onFailure(from, request, nowNs, out);
         } else if (requests().take(from, request)) {
             onAwaited(from, reply, out);
@@ -109,6 +125,10 @@ public class SealRound extends AskingRound<SealOutcome> {
     private void onAwaited(NodeId from, RegisterReply reply, RoundEffects<SealOutcome> out) {
         var peer = peer(from);
         switch (reply) {
+            // No replica is sealed above its promise.
+            case RegisterReply.Promised(long sealed, _)
+                    when Long.compareUnsigned(sealed, grant.epoch()) > 0 ->
+                    becomeEmpty(from);
             case RegisterReply.Promised promised -> peer.promise = promised;
             case RegisterReply.StampsAnswer(var stamps, _, var there) -> {
                 var promise = peer.promise;
@@ -116,7 +136,12 @@ public class SealRound extends AskingRound<SealOutcome> {
                     // An INSTALL of another sealer has changed this replica since its promise.
                     lost(out);
                 }
-                peer.stamps = StampMap.of(stamps);
+                var told = StampMap.of(stamps);
+                if (told.digest().equals(there)) {
+                    peer.stamps = told;
+                } else {
+                    becomeEmpty(from);
+                }
             }
             case RegisterReply.Stale(long promised) when promised >= grant.epoch() ->
                     finish(new StaleEpoch(promised), out);
@@ -181,6 +206,18 @@ public class SealRound extends AskingRound<SealOutcome> {
             return;
         }
         long greatest = quorum.stream().mapToLong(this::sealedOf).max().orElseThrow();
+        if (greatest != grant.epoch()
+                && quorum.stream().map(this::digestOf).distinct().count() > 1) {
+            var witnesses = witnesses(quorum);
+            if (witnesses == null) {
+                return;
+            }
+            if (!witnesses.isEmpty()) {
+                sources = witnesses;
+                digest = digestOf(witnesses.getFirst());
+                return;
+            }
+        }
         var last = quorum.stream().filter(node -> sealedOf(node) == greatest).toList();
         if (last.stream().map(this::digestOf).distinct().count() == 1) {
             sources = last;
@@ -202,6 +239,28 @@ public class SealRound extends AskingRound<SealOutcome> {
             contents = merge(last);
             digest = contents.digest();
         }
+    }
+
+    /**
+     * Of replicas that differ, those that are provably right: a majority that agrees, or else those
+     * with the digest of the hint. Null while another promise may come.
+     */
+    private @Nullable List<NodeId> witnesses(List<NodeId> quorum) {
+        for (NodeId node : quorum) {
+            var agreeing = having(digestOf(node), quorum);
+            // Replicas that have nothing witness nothing.
+            if (suffices(agreeing) && !digestOf(node).equals(Digest.EMPTY)) {
+                return agreeing;
+            }
+        }
+        if (voters.nodes().stream().map(this::peer).anyMatch(Peer::isAwaited)) {
+            return null;
+        }
+        return hint == null ? List.of() : having(hint.digest(), quorum);
+    }
+
+    private List<NodeId> having(Digest wanted, List<NodeId> nodes) {
+        return nodes.stream().filter(node -> digestOf(node).equals(wanted)).toList();
     }
 
     /** Whether these promises settle what the chunk contains. */
@@ -373,6 +432,9 @@ public class SealRound extends AskingRound<SealOutcome> {
     @Override
     protected SealOutcome timedOut(List<NodeId> silent) {
         var nodes = new TreeSet<NodeId>(silent);
+        if (digest == null) {
+            voters.nodes().stream().filter(node -> peer(node).empty).forEach(nodes::add);
+        }
         for (Peer peer : peers.values()) {
             if (peer.transfer != null) {
                 nodes.addAll(peer.transfer.silent());

@@ -127,6 +127,12 @@ public record ClusterHealth(StatusReply status) {
     /** All problems. Those of the stored data come first. */
     public List<Concern> concerns() {
         var all = new ArrayList<Concern>();
+        if (status.getMuteChunks() > 0) {
+            String text =
+                    ("%,d chunks cannot be read, because stores are older copies: start the newer stores, or run keelfs fsck --repair --from-one-replica")
+                            .formatted(status.getMuteChunks());
+            all.add(new Concern("mute", text, Duration.ofMinutes(1)));
+        }
         if (!isReplicated()) {
             all.add(new Concern("replicas", replicas(), Duration.ofMinutes(10)));
         }

@@ -6,7 +6,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.security.tls.Role;
 
 /** The connections to one peer. Thread-safe. */
 final class PeerPool implements RpcClient {
@@ -19,7 +18,7 @@ final class PeerPool implements RpcClient {
             RpcTransport transport,
             String host,
             int port,
-            Role expectedRole,
+            ExpectedPeer expected,
             int connections,
             RpcHandler incoming) {
         this.transport = transport;
@@ -27,8 +26,7 @@ final class PeerPool implements RpcClient {
         this.slots = new PeerSlot[connections];
         for (int i = 0; i < connections; i++) {
             slots[i] =
-                    new PeerSlot(
-                            transport, transport.nextLoop(), host, port, expectedRole, incoming);
+                    new PeerSlot(transport, transport.nextLoop(), host, port, expected, incoming);
         }
     }
 

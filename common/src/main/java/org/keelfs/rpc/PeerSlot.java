@@ -17,7 +17,6 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.PeerIdentity;
-import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -34,7 +33,7 @@ final class PeerSlot {
     private final EventLoop loop;
     private final String host;
     private final int port;
-    private final Role expectedRole;
+    private final ExpectedPeer expected;
     private final RpcHandler incoming;
     private final CallFactory outgoing;
 
@@ -63,14 +62,14 @@ final class PeerSlot {
             EventLoop loop,
             String host,
             int port,
-            Role expectedRole,
+            ExpectedPeer expected,
             RpcHandler incoming) {
         this.transport = transport;
         this.config = transport.config();
         this.loop = loop;
         this.host = host;
         this.port = port;
-        this.expectedRole = expectedRole;
+        this.expected = expected;
         this.incoming = incoming;
         this.outgoing = new CallFactory(transport, loop, host + ":" + port);
     }
@@ -210,10 +209,8 @@ final class PeerSlot {
     }
 
     private @Nullable String refusal(PeerIdentity identity) {
-        return identity.role() == expectedRole
-                ? transport.revocations().refusal(identity)
-                : "%s has role %s, not %s"
-                        .formatted(identity.commonName(), identity.role(), expectedRole);
+        String other = expected.refusal(identity);
+        return other == null ? transport.revocations().refusal(identity) : other;
     }
 
     private Link linkOf(Channel channel, PeerIdentity identity) {

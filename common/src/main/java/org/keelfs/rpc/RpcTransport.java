@@ -165,19 +165,38 @@ public final class RpcTransport implements AutoCloseable {
      */
     public RpcClient connect(
             String host, int port, Role expectedRole, int connections, RpcHandler incoming) {
-        var client = new PeerPool(this, host, port, expectedRole, connections, incoming);
+        return connect(host, port, new ExpectedPeer(expectedRole, null), connections, incoming);
+    }
+
+    private RpcClient connect(
+            String host, int port, ExpectedPeer expected, int connections, RpcHandler incoming) {
+        var client = new PeerPool(this, host, port, expected, connections, incoming);
         open.add(client);
         return client;
     }
 
     /** The same for peers that make no calls. */
     public RpcClient connect(String host, int port, Role expectedRole, int connections) {
+        return connect(host, port, expectedRole, connections, RpcTransport::takeNoCall);
+    }
+
+    /**
+     * The same for one storage node. Another node at its address is refused: it could otherwise
+     * vote in the place of this one.
+     *
+     * @param name in the node's certificate
+     */
+    public RpcClient connectToNode(String name, String host, int port, int connections) {
         return connect(
                 host,
                 port,
-                expectedRole,
+                new ExpectedPeer(Role.NODE, name),
                 connections,
-                request -> request.fail(RpcStatus.REFUSED, "this side takes no calls"));
+                RpcTransport::takeNoCall);
+    }
+
+    private static void takeNoCall(RpcRequest request) {
+        request.fail(RpcStatus.REFUSED, "this side takes no calls");
     }
 
     /**

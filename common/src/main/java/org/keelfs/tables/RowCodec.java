@@ -24,6 +24,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
+import org.keelfs.register.Muteness;
 
 /**
  * Rows as bytes: a format version, then the fields in order, without those of the key. A change of
@@ -324,18 +325,23 @@ final class RowCodec {
     }
 
     static byte[] encode(NodeRow row) {
-        return new RowWriter(FORMAT)
-                .bytes(row.storeIdentity())
-                .text(row.name())
-                .text(row.host())
-                .number(row.port())
-                .text(row.rack())
-                .flag(row.gone())
-                .number(row.lastStart())
-                .number(row.registration())
-                .number(row.logEnd())
-                .number(row.muteEpoch())
-                .flag(row.draining())
+        RowWriter out =
+                new RowWriter(FORMAT)
+                        .bytes(row.storeIdentity())
+                        .text(row.name())
+                        .text(row.host())
+                        .number(row.port())
+                        .text(row.rack())
+                        .flag(row.gone())
+                        .number(row.lastStart())
+                        .number(row.registration())
+                        .number(row.logEnd());
+        write(out, row.mute()).number(row.replaced().size());
+        for (NodeRow.Replaced store : row.replaced()) {
+            write(out.number(store.lastStart()).number(store.logEnd()), store.mute())
+                    .number(store.epoch());
+        }
+        return out.flag(row.draining())
                 .text(row.machine())
                 .number(row.replacement())
                 .number(row.maintainedUntilMs())
@@ -355,10 +361,27 @@ final class RowCodec {
                 in.number(),
                 in.number(),
                 in.number(),
-                in.number(),
+                muteness(in),
+                replaced(in),
                 in.flag(),
                 in.text(),
                 in.integer(),
                 in.number());
+    }
+
+    private static RowWriter write(RowWriter out, Muteness mute) {
+        return out.number(mute.before()).number(mute.gapFrom()).number(mute.gapUntil());
+    }
+
+    private static Muteness muteness(RowReader in) {
+        return new Muteness(in.number(), in.number(), in.number());
+    }
+
+    private static List<NodeRow.Replaced> replaced(RowReader in) {
+        var stores = new ArrayList<NodeRow.Replaced>();
+        for (int left = in.integer(); left > 0; left--) {
+            stores.add(new NodeRow.Replaced(in.number(), in.number(), muteness(in), in.number()));
+        }
+        return List.copyOf(stores);
     }
 }

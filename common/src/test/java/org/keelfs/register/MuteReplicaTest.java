@@ -17,7 +17,10 @@ import org.keelfs.register.RegisterRequest.Read;
 import org.keelfs.register.RegisterRequest.Stamps;
 import org.keelfs.register.RegisterRequest.Write;
 
-/** R12: a node that lost data neither votes nor shows what it has, until a later seal. */
+/**
+ * R12: a node that lost data neither votes nor shows what it has, until healing commits its set
+ * again.
+ */
 class MuteReplicaTest {
     private static final long CREATED = 5;
     private static final long MUTE = 10;
@@ -28,7 +31,7 @@ class MuteReplicaTest {
     @BeforeEach
     void writeAndLose() {
         assertEquals(1, TestReplicas.allocated(node.ask(write(CREATED), CREATED)));
-        node.table.mute(MUTE);
+        node.table.mute(Muteness.since(MUTE));
     }
 
     private static Write write(long epoch) {
@@ -45,7 +48,7 @@ class MuteReplicaTest {
     void itGivesNoVoteAndEndsNoEpoch() {
         for (boolean known : List.of(true, false)) {
             for (long epoch : List.of(CREATED, MUTE + 1)) {
-                var reason = new Refused(epoch > MUTE ? Reason.DAMAGED : Reason.MUTE);
+                var reason = new Refused(Reason.MUTE);
                 assertEquals(reason, ask(new Promise(TestReplicas.CHUNK, epoch, null)));
                 assertEquals(reason, ask(new Probe(TestReplicas.CHUNK, epoch)));
                 assertEquals(
@@ -64,16 +67,36 @@ class MuteReplicaTest {
     }
 
     @Test
-    void anInstallOfALaterEpochBeginsFromNothing() {
+    void onlyHealingInstallsAndOnlyItsCommitGivesTheVoteBack() {
         var fix = new ValueRun(TestReplicas.FIRST, new Timestamp(CREATED, 9, 1), null);
         var digest = SectorHash.of(fix.run(), fix.timestamp());
-        var early = new Install(TestReplicas.CHUNK, MUTE, List.of(fix), digest);
-        assertEquals(new Refused(Reason.MUTE), ask(early));
-        var later = new Install(TestReplicas.CHUNK, MUTE + 1, List.of(fix), digest);
-        assertEquals(new RegisterReply.Applied(0), ask(later));
+        var install = new Install(TestReplicas.CHUNK, MUTE + 1, List.of(fix), digest);
+        assertEquals(new Refused(Reason.MUTE), ask(install));
+        var healing = new Membership(true, CREATED, 0, null, true);
+        assertEquals(new RegisterReply.Applied(-1), node.ask(install, healing));
+        assertEquals(new RegisterReply.Stale(MUTE + 1), ask(write(CREATED)));
+
+        var promise = new Promise(TestReplicas.CHUNK, MUTE + 2, null);
+        assertEquals(new Refused(Reason.MUTE), node.ask(promise, healing));
+        var committed = new Membership(true, MUTE + 1, 0, null);
+        assertEquals(new RegisterReply.Promised(MUTE + 1, digest), node.ask(promise, committed));
+    }
+
+    @Test
+    void aRescueTakesTheNewestSectorsOfAllVoters() {
+        var replicas = new TestReplicas(3);
+        var session = replicas.open(CREATED, ChunkGrant.Mode.WRITE);
+        var _ = replicas.write(session, TestReplicas.FIRST, "old");
+        replicas.down(1, 2);
+        var _ = replicas.write(session, TestReplicas.FIRST, "new");
+        replicas.down();
+        Digest newest = replicas.node(3).state().digest();
+        var grant = replicas.grant(MUTE, ChunkGrant.Mode.READ);
+        var plan =
+                new SealPlan(grant, grant.set(), grant.set().nodes(), null, TestReplicas.times());
         assertEquals(
-                new RegisterReply.Promised(MUTE + 1, digest),
-                ask(new Promise(TestReplicas.CHUNK, MUTE + 2, null)));
+                new SealOutcome.Sealed(MUTE, grant.set().nodes(), newest),
+                replicas.run(new RescueSeal(plan)));
     }
 
     @Test

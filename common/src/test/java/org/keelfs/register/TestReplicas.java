@@ -45,6 +45,9 @@ public final class TestReplicas {
         final List<ReplicaRecord> log = new ArrayList<>();
         long lastReplyPosition;
 
+        /** Whether its table contradicts itself on purpose. */
+        boolean lies;
+
         final ReplicaEffects<List<RegisterReply>> effects =
                 new ReplicaEffects<>() {
                     @Override
@@ -80,7 +83,9 @@ public final class TestReplicas {
         RegisterReply ask(RegisterRequest request, Membership membership) {
             var answers = new ArrayList<RegisterReply>();
             register.onRequest(answers, request, membership, effects);
-            register.invariants(table.chunks(), WHOLE);
+            if (!lies) {
+                register.invariants(table.chunks(), WHOLE);
+            }
             return answers.getFirst();
         }
 
@@ -113,7 +118,10 @@ public final class TestReplicas {
         }
 
         void damage() {
-            var _ = register.onDamaged(CHUNK, effects);
+            var damaged =
+                    new ReplicaState(
+                            ReplicaState.Status.DAMAGED, state().promised(), 0, Digest.EMPTY);
+            var _ = effects.append(new ReplicaRecord.State(CHUNK, damaged));
         }
 
         ReplicaState state() {

@@ -232,6 +232,24 @@ class RpcTransportTest {
     }
 
     @Test
+    void anotherNodeAtTheAddressOfANodeIsRefused() throws Exception {
+        var server = serve(node, RpcAuthority.STORAGE_NODE, request -> request.reply(body("")));
+        var transport = new RpcTransport(client, RpcConfig.DEFAULT);
+        opened.add(transport);
+        int port = server.address().getPort();
+        transport
+                .connectToNode("node1", "127.0.0.1", port, 1)
+                .call(RpcMethod.SECTORS, body(""), TIMEOUT_MS)
+                .get()
+                .release();
+        var other = transport.connectToNode("node2", "127.0.0.1", port, 1);
+        var failure =
+                assertStatus(
+                        RpcStatus.REFUSED, other.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS));
+        assertTrue(failure.getMessage().contains("node1, not node2"), failure.getMessage());
+    }
+
+    @Test
     void aRenewedCertificateIsShownToNewPeers() throws Exception {
         var transport = new RpcTransport(node, RpcConfig.DEFAULT);
         opened.add(transport);

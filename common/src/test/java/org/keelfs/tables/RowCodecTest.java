@@ -26,6 +26,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
+import org.keelfs.register.Muteness;
 
 /** Random rows, there and back. */
 class RowCodecTest {
@@ -187,7 +188,8 @@ class RowCodecTest {
                         any(),
                         any(),
                         any(),
-                        any(),
+                        new Muteness(any(), any(), any()),
+                        List.of(new NodeRow.Replaced(any(), any(), Muteness.since(3), any())),
                         true,
                         "m1",
                         5,
@@ -196,6 +198,8 @@ class RowCodecTest {
         assertEquals(node.rack(), nodeBack.rack());
         assertEquals(node.machine(), nodeBack.machine());
         assertEquals(node.port(), nodeBack.port());
+        assertEquals(node.mute(), nodeBack.mute());
+        assertEquals(node.replaced(), nodeBack.replaced());
         assertArrayEquals(RowCodec.encode(node), RowCodec.encode(nodeBack));
     }
 

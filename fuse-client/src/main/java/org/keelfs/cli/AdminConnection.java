@@ -124,7 +124,8 @@ final class AdminConnection implements AutoCloseable {
 
     /** The same of a storage node. */
     byte[] diagnose(NodeStatus node) throws InterruptedException {
-        try (var connection = transport.connect(node.getHost(), node.getPort(), Role.NODE, 1)) {
+        try (var connection =
+                transport.connectToNode(node.getName(), node.getHost(), node.getPort(), 1)) {
             return diagnose(connection, 0);
         }
     }

@@ -39,6 +39,7 @@ final class FsckCommand implements Callable<Integer> {
             names = "--from-one-replica",
             description = {
                 "Also open chunks that have lost most of their replicas for good, from what is left.",
+                "That includes stores that are older copies.",
                 "The last writes to these files may be lost. Only with --repair."
             })
     boolean fromOneReplica;

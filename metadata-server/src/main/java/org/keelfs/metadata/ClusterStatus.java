@@ -73,6 +73,7 @@ final class ClusterStatus {
                         .setHealingMs(healer.progress().ms(clock.nanoTime()))
                         .setHealingPaused(healer.bytesPerSecond() == 0)
                         .setHealingBytesPerSecond(healer.bytesPerSecond())
+                        .setMuteChunks(census.muteChunks())
                         .setCounted(census.isComplete());
         var shortOfReplicas = census.shortOfReplicas();
         // The census may name chunks that are deleted by now. A part must not exceed the whole.

@@ -30,6 +30,9 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
+
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
@@ -143,7 +146,7 @@ final class NodeService {
     /** The table changes first: the next registration depends on it. */
     private void admit(RpcRequest rpc, RegisterNodeRequest request, NodeRow row) {
         var before = nodes.node(row.id());
-        boolean lost = before != null && row.muteEpoch() != before.row().muteEpoch();
+        boolean lost = before != null && row.mute().before() != before.row().mute().before();
         nodes.onRegistered(row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
         watch(row.id(), rpc.peer());
         CallAnswers.send(
@@ -190,7 +193,7 @@ final class NodeService {
         long now = issuer.serverTimeMs();
         return RegisterNodeReply.newBuilder()
                 .setNode(row.id().value())
-                .setMuteEpoch(row.muteEpoch())
+                .setMute(MutenessCodec.encode(row.mute()))
                 .setRegistration(row.registration())
                 .addAllKeys(keys.keysFor(row.id(), now))
                 .setServerTimeMs(now)

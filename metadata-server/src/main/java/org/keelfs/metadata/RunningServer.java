@@ -248,7 +248,7 @@ public final class RunningServer implements AutoCloseable {
 
     private NodeLinks links(NodeTable nodes) {
         return new NodeLinks(
-                row -> transport.connect(row.host(), row.port(), Role.NODE, 1),
+                row -> transport.connectToNode(row.name(), row.host(), row.port(), 1),
                 nodes,
                 ByteString.fromHex(readIdentity().self().subject()));
     }

@@ -27,6 +27,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
@@ -211,13 +212,15 @@ final class MetadataLink implements AutoCloseable {
                                 .setLastNode(identity.node())
                                 .setRegistration(identity.registration())
                                 .setNewStore(config.newStore())
+                                .setMute(MutenessCodec.encode(identity.mute()))
                                 .build(),
                         RegisterNodeReply.parser());
         if (!reply.getRefused().isEmpty()) {
             onRefused(reply.getRefused(), reply.getBusy());
             return;
         }
-        store.registered(reply.getNode(), reply.getMuteEpoch(), reply.getRegistration());
+        store.registered(
+                reply.getNode(), MutenessCodec.decode(reply.getMute()), reply.getRegistration());
         learn(reply.getServerTimeMs(), reply.getKeysList());
         node = reply.getNode();
         heartbeatMs = reply.getHeartbeatMs() > 0 ? reply.getHeartbeatMs() : heartbeatMs;

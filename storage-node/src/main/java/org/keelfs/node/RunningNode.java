@@ -186,7 +186,9 @@ public final class RunningNode implements AutoCloseable {
                         index,
                         scrubber,
                         worker("chunk-mover", MOVERS, WAITING_MOVES_MAX),
-                        (host, port) -> peers.connect(host, port, Role.NODE, 1),
+                        node ->
+                                peers.connectToNode(
+                                        node.getName(), node.getHost(), node.getPort(), 1),
                         onFatal);
         open.push(mover);
         return mover;

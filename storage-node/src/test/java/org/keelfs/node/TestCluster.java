@@ -22,6 +22,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
@@ -37,6 +38,7 @@ import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
@@ -154,7 +156,7 @@ final class TestCluster implements AutoCloseable {
                 request.reply(
                         RegisterNodeReply.newBuilder()
                                 .setNode(NODE)
-                                .setMuteEpoch(muteEpoch)
+                                .setMute(MutenessCodec.encode(Muteness.since(muteEpoch)))
                                 .addAllKeys(keys.keysFor(new NodeId(NODE), now))
                                 .setServerTimeMs(now)
                                 .setHeartbeatMs(heartbeatMs)

@@ -268,7 +268,8 @@ public final class ClientStack implements AutoCloseable {
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), config.operationTimeoutMs());
         var nodes =
                 new NodeConnections(
-                        (host, port) -> transport.connect(host, port, Role.NODE, NODE_CONNECTIONS),
+                        (name, host, port) ->
+                                transport.connectToNode(name, host, port, NODE_CONNECTIONS),
                         quorum);
         return new ChunkIo(
                 quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);

@@ -61,7 +61,10 @@ public final class NodeConnections implements AutoCloseable {
                                 replica.getPort(),
                                 new NodeLink(
                                         node,
-                                        dialer.connect(replica.getHost(), replica.getPort()),
+                                        dialer.connect(
+                                                replica.getName(),
+                                                replica.getHost(),
+                                                replica.getPort()),
                                         config)));
         if (old != null) {
             LOG.info("{} moved to {}:{}", node, replica.getHost(), replica.getPort());

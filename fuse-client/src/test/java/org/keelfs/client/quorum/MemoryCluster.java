@@ -110,7 +110,7 @@ public final class MemoryCluster implements AutoCloseable {
         return new ChunkIo(
                 config,
                 layouts(session),
-                new NodeConnections((_, port) -> nodes.get(port - 1), config),
+                new NodeConnections((_, _, port) -> nodes.get(port - 1), config),
                 timer,
                 workers);
     }

@@ -46,7 +46,7 @@ class RoundDriverTest {
     private final MemoryCluster cluster = new MemoryCluster(1);
     private final RoundTicker ticker = new RoundTicker(cluster.timer);
     private final NodeConnections nodes =
-            new NodeConnections((_, port) -> cluster.nodes.get(port - 1), CONFIG);
+            new NodeConnections((_, _, port) -> cluster.nodes.get(port - 1), CONFIG);
 
     /** A chunk that tells of each request just before it is sent. */
     private final class Chunk extends OpenChunk {

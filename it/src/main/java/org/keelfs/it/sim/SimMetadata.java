@@ -446,7 +446,8 @@ final class SimMetadata implements SimLeases.Port {
                                                 ? row.membersSince()
                                                 : Membership.NEWEST,
                                         0,
-                                        origin),
+                                        origin,
+                                        true),
                         round,
                         done)
                 .start();

@@ -10,6 +10,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.Membership;
 import org.keelfs.register.MemoryReplicaTable;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
@@ -31,7 +32,7 @@ final class SimNode {
     private boolean up = true;
     private boolean syncing;
     private int incarnation;
-    private long muteEpoch;
+    private Muteness muteness = Muteness.NONE;
 
     private record Waiting(long position, Runnable action) {}
 
@@ -231,7 +232,7 @@ final class SimNode {
         for (ReplicaRecord record : disk.records()) {
             table.apply(record, ++position);
         }
-        table.mute(muteEpoch);
+        table.mute(muteness);
         long recovered = position;
         register = cluster.rules.replica(table);
         Invariant.check(recovered <= disk.appended(), "recovery invents nothing");
@@ -248,6 +249,6 @@ final class SimNode {
         for (int lost = cluster.scheduler.below((int) disk.appended() + 1); lost > 0; lost--) {
             disk.cutLast();
         }
-        muteEpoch = fresh;
+        muteness = Muteness.since(fresh);
     }
 }

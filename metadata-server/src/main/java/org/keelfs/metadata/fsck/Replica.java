@@ -14,6 +14,10 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
     enum State {
         /** The node answers. A chunk that was never written has no seal and no sector anywhere. */
         VOTES("has another version"),
+        /** The node answers, but its store may lack writes that it acknowledged (R12). */
+        MUTE("is an older copy"),
+        /** The node claims a seal in an epoch that was never drawn for the chunk. */
+        UNTRUE("claims a seal that cannot exist"),
         /** The node answers that it has lost data. */
         DAMAGED("is damaged"),
         /** The node lives, and has not answered this question. */
@@ -40,8 +44,13 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         return state == State.VOTES;
     }
 
+    /** Whether its seal and digest are known. */
+    boolean answers() {
+        return votes() || state == State.MUTE;
+    }
+
     /** Whether the replica is lost for ever. A silent replica does not count as lost. */
     boolean isLost() {
-        return state == State.DAMAGED || state == State.REMOVED;
+        return state == State.DAMAGED || state == State.UNTRUE || state == State.REMOVED;
     }
 }

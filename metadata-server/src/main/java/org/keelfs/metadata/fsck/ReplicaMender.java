@@ -61,7 +61,13 @@ final class ReplicaMender {
         List<CompletableFuture<Long>> repairs = verdicts.stream().map(this::mend).toList();
         for (int i = 0; i < repairs.size(); i++) {
             Verdict verdict = verdicts.get(i);
-            String note = verdict.kind() == Kind.UNUSABLE ? "opened from what was left" : "";
+            String note = "";
+            if (verdict.kind() == Kind.UNUSABLE) {
+                note =
+                        verdict.isProven()
+                                ? "opened from a replica that is current"
+                                : "opened from what was left: the file may be older";
+            }
             try {
                 repairs.get(i).join();
             } catch (CompletionException e) {

@@ -18,6 +18,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterReply.Reason;
 import org.keelfs.register.RegisterRequest;
@@ -63,6 +64,8 @@ final class ReplicaQuery {
         Map<NodeId, Batch> batches = new TreeMap<>();
         List<List<Replica>> unanswered = new ArrayList<>();
         ByteString subject = links.subject();
+        Map<NodeId, Muteness> mutes = new HashMap<>();
+        nodes.all().forEach(node -> mutes.put(node.row().id(), node.row().mute()));
         for (ChunkRow row : rows) {
             ByteString capability =
                     issuer.describe(row, null, 0, subject, null, CapabilityRights.HEAL);
@@ -91,10 +94,26 @@ final class ReplicaQuery {
                         _ -> {
                             for (int i = 0; i < rows.size(); i++) {
                                 ChunkId chunk = rows.get(i).id();
-                                unanswered.get(i).replaceAll(r -> answered(answers, chunk, r));
+                                long since = rows.get(i).membersSince();
+                                unanswered
+                                        .get(i)
+                                        .replaceAll(
+                                                r ->
+                                                        muted(
+                                                                answered(answers, chunk, r),
+                                                                mutes,
+                                                                since));
                             }
                             return unanswered;
                         });
+    }
+
+    /** A mute node answers the questions of healing like any other. */
+    private static Replica muted(Replica replica, Map<NodeId, Muteness> mutes, long membersSince) {
+        return replica.votes()
+                        && mutes.getOrDefault(replica.node(), Muteness.NONE).covers(membersSince)
+                ? new Replica(replica.node(), State.MUTE, replica.sealed(), replica.digest())
+                : replica;
     }
 
     private State state(NodeId id) {
@@ -139,8 +158,7 @@ final class ReplicaQuery {
                     new Replica(node, State.VOTES, sealed, digest);
             // The node does not have the chunk, and has dropped a younger one (R11).
             case RegisterReply.Stale _ -> Replica.of(node, State.VOTES);
-            case RegisterReply.Refused(Reason reason)
-                    when reason == Reason.DAMAGED || reason == Reason.MUTE ->
+            case RegisterReply.Refused(Reason reason) when reason == Reason.DAMAGED ->
                     Replica.of(node, State.DAMAGED);
             default -> null;
         };

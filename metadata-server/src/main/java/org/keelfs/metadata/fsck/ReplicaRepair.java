@@ -26,28 +26,34 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
             return false;
         }
         if (verdict.hasMajority()) {
-            return verdict.bad().stream().anyMatch(r -> r.votes() || r.isLost());
+            return !verdict.isDisputed()
+                    && verdict.bad().stream().anyMatch(r -> r.answers() || r.isLost());
+        }
+        long answering = verdict.replicas().stream().filter(Replica::answers).count();
+        if (verdict.isProven() && answering >= verdict.row().replicas().majority()) {
+            return true;
         }
         // A node that does not answer may have the last writes.
-        return fromOneReplica && verdict.replicas().stream().allMatch(r -> r.votes() || r.isLost());
+        return fromOneReplica
+                && verdict.replicas().stream().allMatch(r -> r.answers() || r.isLost());
     }
 
     /**
-     * Plans the repair of a chunk for which {@link #isPossible} holds. Without a majority the
-     * replicas that were sealed last decide alone: what only the lost ones had is gone.
+     * Plans the repair of a chunk for which {@link #isPossible} holds. Without a majority the best
+     * replicas decide alone, also mute ones: what only the others had is gone.
      *
      * @param members all nodes
      * @param candidates nodes that may get a replica
      */
     static Reseal plan(Verdict verdict, List<Candidate> members, List<Candidate> candidates) {
-        List<NodeId> newest = verdict.newest().stream().map(Replica::node).toList();
+        List<NodeId> best = verdict.best().stream().map(Replica::node).toList();
         List<NodeId> to = new ArrayList<>();
         List<NodeId> whole = new ArrayList<>();
         for (Replica replica : verdict.replicas()) {
             if (replica.state() != State.REMOVED) {
                 to.add(replica.node());
             }
-            if (replica.votes() || replica.state() == State.DAMAGED) {
+            if (replica.state() != State.REMOVED && (replica.answers() || replica.isLost())) {
                 whole.add(replica.node());
             }
         }
@@ -62,7 +68,9 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
             to.add(next.node());
             whole.add(next.node());
         }
-        List<NodeId> voters = verdict.hasMajority() ? verdict.row().replicas().nodes() : newest;
-        return new Reseal(newest.getFirst(), voters, new ReplicaSet(to), whole);
+        List<NodeId> voters = verdict.hasMajority() ? verdict.row().replicas().nodes() : best;
+        // The sealer can install anything. So it is a node whose replica is right.
+        return new Reseal(
+                best.getFirst(), voters, new ReplicaSet(to), whole, !verdict.hasMajority());
     }
 }

@@ -11,6 +11,7 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Hint;
 
 /**
  * The fault of the replicas of a chunk.
@@ -26,7 +27,15 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
      * @param isWritten whether the file says that this chunk has bytes
      * @return null when nothing is wrong
      */
-    static @Nullable Verdict of(ChunkRow row, List<Replica> replicas, BooleanSupplier isWritten) {
+    static @Nullable Verdict of(ChunkRow row, List<Replica> told, BooleanSupplier isWritten) {
+        List<Replica> replicas =
+                told.stream()
+                        .map(
+                                r ->
+                                        Long.compareUnsigned(r.sealed(), row.epoch()) > 0
+                                                ? Replica.of(r.node(), Replica.State.UNTRUE)
+                                                : r)
+                        .toList();
         List<Replica> voting = replicas.stream().filter(Replica::votes).toList();
         List<Replica> bad = new ArrayList<>(replicas);
         bad.removeAll(voting);
@@ -35,16 +44,16 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         }
         boolean usable = voting.size() >= row.replicas().majority();
         // Without a majority, a silent node may have the bytes.
-        if ((usable || bad.stream().allMatch(Replica::isLost))
-                && voting.stream().allMatch(r -> r.digest().equals(Digest.EMPTY))
+        if ((usable || bad.stream().allMatch(r -> r.isLost() || r.answers()))
+                && replicas.stream().allMatch(r -> r.digest().equals(Digest.EMPTY))
                 && isWritten.getAsBoolean()) {
             return new Verdict(row, Kind.LOST, replicas, replicas);
         }
         if (!usable) {
             return new Verdict(row, Kind.UNUSABLE, replicas, bad);
         }
-        List<Replica> newest = newest(replicas);
-        List<Digest> versions = newest.stream().map(Replica::digest).toList();
+        List<Replica> best = best(row, voting);
+        List<Digest> versions = best.stream().map(Replica::digest).toList();
         Digest common =
                 Collections.max(
                         versions,
@@ -55,19 +64,64 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         if (bad.isEmpty()) {
             return null;
         }
-        boolean differ = newest.stream().anyMatch(bad::contains);
+        boolean differ = newest(voting).stream().anyMatch(bad::contains);
         return new Verdict(row, differ ? Kind.DIVERGING : Kind.UNDER_REPLICATED, replicas, bad);
     }
 
-    /** The replicas that were sealed last. These decide about the contents. */
-    private static List<Replica> newest(List<Replica> replicas) {
-        List<Replica> voting = replicas.stream().filter(Replica::votes).toList();
-        long last = voting.stream().mapToLong(Replica::sealed).max().orElse(0);
-        return voting.stream().filter(r -> r.sealed() == last).toList();
+    /** The replicas that decide about the contents: the witnesses, or else the newest. */
+    private static List<Replica> best(ChunkRow row, List<Replica> among) {
+        List<Replica> witnesses = witnesses(row, among);
+        return witnesses.isEmpty() ? newest(among) : witnesses;
     }
 
-    List<Replica> newest() {
-        return newest(replicas);
+    /** The same for a repair. Mute replicas count only where the others are no majority. */
+    List<Replica> best() {
+        return best(row, candidates());
+    }
+
+    private List<Replica> candidates() {
+        return replicas.stream().filter(hasMajority() ? Replica::votes : Replica::answers).toList();
+    }
+
+    /** Replicas that are provably right: a majority that agrees, or those with the row's digest. */
+    private static List<Replica> witnesses(ChunkRow row, List<Replica> among) {
+        List<Replica> voting = among.stream().filter(Replica::votes).toList();
+        for (Replica replica : voting) {
+            List<Replica> agreeing = having(replica.digest(), voting);
+            if (agreeing.size() >= row.replicas().majority()
+                    && !replica.digest().equals(Digest.EMPTY)) {
+                return agreeing;
+            }
+        }
+        Hint hint = row.hint();
+        return hint == null ? List.of() : having(hint.digest(), among);
+    }
+
+    private static List<Replica> having(Digest digest, List<Replica> among) {
+        return among.stream().filter(r -> r.digest().equals(digest)).toList();
+    }
+
+    /** The replicas that were sealed last. */
+    private static List<Replica> newest(List<Replica> among) {
+        long last = among.stream().mapToLong(Replica::sealed).max().orElse(0);
+        return among.stream().filter(r -> r.sealed() == last).toList();
+    }
+
+    /** Whether some replica provably has the present contents. */
+    boolean isProven() {
+        return !witnesses(row, candidates()).isEmpty();
+    }
+
+    /**
+     * Whether a replica lies, and only a node that does not answer can tell which. Replicas that
+     * are sealed in an epoch without a writer have the same contents.
+     */
+    boolean isDisputed() {
+        return kind == Kind.DIVERGING
+                && row.isFreezable()
+                && !isProven()
+                && best().getFirst().sealed() == row.epoch()
+                && replicas.stream().anyMatch(r -> !r.answers() && !r.isLost());
     }
 
     boolean hasMajority() {

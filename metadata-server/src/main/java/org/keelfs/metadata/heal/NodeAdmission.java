@@ -1,12 +1,16 @@
 package org.keelfs.metadata.heal;
 
 import com.google.protobuf.ByteString;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.wire.MessageLimits;
+
+import org.keelfs.register.Muteness;
+import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**
@@ -20,7 +24,9 @@ public final class NodeAdmission {
      * start; a copy made after that start lacks the end of the log.
      *
      * An incomplete store keeps its number, so that its chunks can be copied back, but it is mute:
-     * its seals before the fresh epoch do not count.
+     * it has no vote for replica sets from before the fresh epoch. The row keeps what it said of
+     * the store before. If that store comes back, it is mute only for the sets that were committed
+     * meanwhile: the other copy has voted for no others.
      *
      * When a store has registered more recently than its row says, this server runs on an older
      * copy of its own store. The store keeps its votes then.
@@ -30,6 +36,9 @@ public final class NodeAdmission {
 
     /** Stores of one name that are not removed. One certificate must not fill the table. */
     static final int STORES_MAX = 16;
+
+    /** Replaced stores that a row remembers: an administrator may try several backups. */
+    private static final int REPLACED_MAX = 4;
 
     private NodeAdmission() {}
 
@@ -122,7 +131,8 @@ public final class NodeAdmission {
                     certificate, STORES_MAX);
         }
         int number = all.isEmpty() ? 1 : all.getLast().row.id().value() + 1;
-        return new Answer.Admitted(row(new NodeId(number), request, freshEpoch, 0, null));
+        return new Answer.Admitted(
+                row(new NodeId(number), request, freshEpoch, Muteness.NONE, List.of(), null));
     }
 
     /** Only the newest store counts: the setting may stay in the configuration. */
@@ -147,8 +157,28 @@ public final class NodeAdmission {
             return new Answer.Refused(
                     "a copy of this store runs at %s:%d".formatted(row.host(), row.port()), true);
         }
-        long muteEpoch = whole ? row.muteEpoch() : freshEpoch;
-        return new Answer.Admitted(row(row.id(), request, freshEpoch, muteEpoch, row));
+        Muteness mute = row.mute();
+        var replaced = new ArrayList<>(row.replaced());
+        if (!whole) {
+            mute = Muteness.since(freshEpoch);
+            for (NodeRow.Replaced store : row.replaced()) {
+                if (request.getStartsList().contains(store.lastStart())
+                        && !request.getLogDamaged()
+                        && request.getLogEnd() >= store.logEnd()) {
+                    mute = store.mute().and(new Muteness(0, store.epoch(), freshEpoch));
+                    replaced.remove(store);
+                }
+            }
+            replaced.add(
+                    new NodeRow.Replaced(row.lastStart(), row.logEnd(), row.mute(), freshEpoch));
+        }
+        // The store knows more if this server runs on an older copy of its database.
+        mute = mute.and(MutenessCodec.decode(request.getMute()));
+        var kept =
+                List.copyOf(
+                        replaced.subList(
+                                Math.max(0, replaced.size() - REPLACED_MAX), replaced.size()));
+        return new Answer.Admitted(row(row.id(), request, freshEpoch, mute, kept, row));
     }
 
     private static boolean isWhole(NodeRow row, RegisterNodeRequest request) {
@@ -162,7 +192,8 @@ public final class NodeAdmission {
             NodeId id,
             RegisterNodeRequest request,
             long registration,
-            long muteEpoch,
+            Muteness mute,
+            List<NodeRow.Replaced> replaced,
             @Nullable NodeRow before) {
         return new NodeRow(
                 id,
@@ -175,7 +206,8 @@ public final class NodeAdmission {
                 request.getStarts(request.getStartsCount() - 1),
                 registration,
                 request.getLogEnd(),
-                muteEpoch,
+                mute,
+                replaced,
                 before != null && before.draining(),
                 request.getMachine(),
                 before == null ? 0 : before.replacement(),

@@ -319,7 +319,7 @@ public final class NodeTable {
                         .setAlive(isAlive(id, nowNs));
         Node node = nodes.get(id);
         if (node != null) {
-            replica.setHost(node.row.host()).setPort(node.row.port());
+            replica.setName(node.row.name()).setHost(node.row.host()).setPort(node.row.port());
         }
         return replica.build();
     }

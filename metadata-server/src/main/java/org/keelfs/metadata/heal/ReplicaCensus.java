@@ -35,9 +35,10 @@ public final class ReplicaCensus {
      * The nodes that have the replicas of some chunks.
      *
      * @param whole nodes that did not lose their replica
+     * @param mute the other nodes. Their replicas may be all that is left
      * @param size of the replica set
      */
-    private record WholeReplicas(List<NodeId> whole, int size) {
+    private record WholeReplicas(List<NodeId> whole, List<NodeId> mute, int size) {
         int left(Predicate<NodeId> usable) {
             return (int) whole.stream().filter(usable).count();
         }
@@ -135,19 +136,16 @@ public final class ReplicaCensus {
         done.forEach(Runnable::run);
     }
 
-    /**
-     * A mute node may have its replica back by now. The server is not told, so the replica does not
-     * count.
-     */
     private WholeReplicas wholeReplicasOf(ChunkRow row) {
         List<NodeId> whole = new ArrayList<>(row.replicas().size());
+        List<NodeId> mute = new ArrayList<>(0);
         for (NodeId id : row.replicas().nodes()) {
             NodeTable.Node node = nodes.node(id);
-            if (node != null && row.membersSince() >= node.row().muteEpoch()) {
-                whole.add(id);
+            if (node != null) {
+                (node.row().mute().covers(row.membersSince()) ? mute : whole).add(id);
             }
         }
-        return new WholeReplicas(whole, row.replicas().size());
+        return new WholeReplicas(whole, mute, row.replicas().size());
     }
 
     /** Runs the action when all present chunks have been counted. */
@@ -183,6 +181,14 @@ public final class ReplicaCensus {
         return chunks;
     }
 
+    /** Chunks that have no majority, because too many of their replicas are mute. */
+    public long muteChunks() {
+        return counted.entrySet().stream()
+                .filter(each -> 2 * each.getKey().mute.size() >= each.getKey().size)
+                .mapToLong(Map.Entry::getValue)
+                .sum();
+    }
+
     /** As of the last full count. */
     public Crowded crowded() {
         return crowded;
@@ -196,7 +202,7 @@ public final class ReplicaCensus {
         long lost = 0;
         for (var entry : counted.entrySet()) {
             WholeReplicas replicas = entry.getKey();
-            if (replicas.whole.contains(removed)) {
+            if (replicas.whole.contains(removed) || replicas.mute.contains(removed)) {
                 int left =
                         replicas.left(node -> !node.equals(removed) && nodes.isAlive(node, nowNs));
                 held += entry.getValue();

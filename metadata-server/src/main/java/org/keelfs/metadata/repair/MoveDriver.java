@@ -2,6 +2,7 @@ package org.keelfs.metadata.repair;
 
 import com.google.protobuf.ByteString;
 import java.util.Collection;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -18,10 +19,12 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Hint;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.DropChunksRequest;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
@@ -113,7 +116,13 @@ final class MoveDriver {
     /** Seals the chunk in a fresh epoch, and puts the new set into force. */
     private CompletableFuture<Long> seal(ChunkRow before, Reseal reseal) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
-        if (row == null || !row.replicas().equals(before.replicas()) || !layouts.beginChange(row)) {
+        // A rescue may rest on the row's digest, and must not follow another one.
+        if (row == null
+                || !row.replicas().equals(before.replicas())
+                || (reseal.rescues()
+                        && (row.membersSince() != before.membersSince()
+                                || !Objects.equals(row.hint(), before.hint())))
+                || !layouts.beginChange(row)) {
             return CompletableFuture.failedFuture(
                     new FsException(Errno.EAGAIN, "the chunk has just changed"));
         }
@@ -195,9 +204,14 @@ final class MoveDriver {
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
                         .setBytesPerSecond(bytesPerSecond);
-        ByteString member = describe(row, subject);
+        ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));
         if (reseal != null) {
+            order.setRescue(reseal.rescues());
+            Hint hint = row.hint();
+            if (hint != null) {
+                order.setHint(RegisterCodec.encode(hint));
+            }
             reseal.voters().forEach(node -> order.addFrom(node.value()));
             reseal.whole().forEach(node -> order.addWhole(node.value()));
             // Only members have the origin of a copy.
@@ -212,6 +226,16 @@ final class MoveDriver {
         }
         return client.call(RpcMethod.MOVE_CHUNK, order.build(), timeoutMs)
                 .thenApply(MoveDriver::taken);
+    }
+
+    /** The chunk as the capabilities of an order show it to its members. */
+    private static ChunkRow asSeen(ChunkRow row, @Nullable Reseal reseal) {
+        if (reseal == null) {
+            // Any node can cause an order to copy. Requests of epoch 0 can change no replica.
+            return row.withEpoch(0);
+        }
+        // No store is mute for a set of the fresh epoch.
+        return reseal.rescues() ? row.withReplicas(row.replicas()) : row;
     }
 
     private ByteString describe(ChunkRow row, ByteString subject) {

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
@@ -39,6 +40,10 @@ final class VerdictTest {
     }
 
     private static @Nullable Verdict look(Replica... found) {
+        return look(row -> row.withLastWriter(3), found);
+    }
+
+    private static @Nullable Verdict look(UnaryOperator<ChunkRow> change, Replica... found) {
         List<Replica> replicas =
                 IntStream.range(0, found.length)
                         .mapToObj(
@@ -54,7 +59,7 @@ final class VerdictTest {
                 ChunkRow.created(new ChunkId(7), new InodeId(5), 0, 1, new byte[0], set, 0)
                         .withEpoch(9)
                         .withOpened();
-        return Verdict.of(row, replicas, () -> true);
+        return Verdict.of(change.apply(row), replicas, () -> true);
     }
 
     private static Verdict bad(Kind kind, Replica... found) {
@@ -91,6 +96,76 @@ final class VerdictTest {
         assertEquals(nodes(1, 2, 3), reseal.to().nodes());
         assertEquals(nodes(1, 2, 3), reseal.whole());
         assertTrue(REPAIR.isPossible(bad(Kind.DIVERGING, has(9, 4), has(9, 5), has(9, 4))));
+    }
+
+    private static List<NodeId> badNodes(Verdict verdict) {
+        return verdict.bad().stream().map(Replica::node).toList();
+    }
+
+    @Test
+    void aSealAboveTheEpochOfTheRowIsNoVote() {
+        Verdict verdict = bad(Kind.UNUSABLE, has(1L << 50, 0), has(9, 4), is(State.SILENT));
+        assertFalse(REPAIR.isPossible(verdict));
+    }
+
+    @Test
+    void oneReplicaNeverOutweighsTwoThatAgree() {
+        Verdict verdict = bad(Kind.DIVERGING, has(9, 0), has(8, 4), has(8, 4));
+        assertEquals(nodes(1), badNodes(verdict));
+        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).sealer());
+        assertEquals(
+                new NodeId(2),
+                plan(bad(Kind.DIVERGING, has(9, 0), has(9, 4), has(9, 4)), 1, 2, 3).sealer());
+    }
+
+    @Test
+    void theDigestOfTheRowDecidesBetweenOneAndOne() {
+        Verdict verdict =
+                look(
+                        row -> row.handedOver(new Digest(4, 0)),
+                        has(9, 5),
+                        has(8, 4),
+                        is(State.SILENT));
+        assertNotNull(verdict);
+        assertEquals(nodes(3, 1), badNodes(verdict));
+        assertEquals(new NodeId(2), plan(verdict, 1, 2, 3).sealer());
+    }
+
+    @Test
+    void replicasThatDifferInAnEpochWithoutAWriterWaitForTheSilentOne() {
+        Verdict verdict = look(row -> row, has(9, 5), has(9, 4), is(State.SILENT));
+        assertNotNull(verdict);
+        assertFalse(REPAIR.isPossible(verdict));
+        assertTrue(REPAIR.isPossible(bad(Kind.DIVERGING, has(9, 5), has(9, 4), is(State.SILENT))));
+    }
+
+    private static Replica mute(long sealed, long version) {
+        return new Replica(new NodeId(0), State.MUTE, sealed, new Digest(version, 0));
+    }
+
+    @Test
+    void aMuteReplicaWithTheDigestOfTheRowVotesAgain() {
+        Verdict verdict =
+                look(
+                        row -> row.handedOver(new Digest(4, 0)).withEpoch(12).withLastWriter(0),
+                        mute(9, 3),
+                        mute(9, 4),
+                        is(State.SILENT));
+        assertNotNull(verdict);
+        assertTrue(REPAIR.isPossible(verdict));
+        assertEquals(nodes(2), plan(verdict, 1, 2, 3).voters());
+        assertEquals(nodes(1, 2), plan(verdict, 1, 2, 3).whole());
+    }
+
+    @Test
+    void otherMuteReplicasAreTakenOnlyOnRequest() {
+        Verdict verdict = bad(Kind.UNUSABLE, mute(8, 3), mute(9, 4), mute(9, 5));
+        assertFalse(REPAIR.isPossible(verdict));
+        assertTrue(FROM_ONE.isPossible(verdict));
+        assertEquals(nodes(2, 3), plan(verdict, 1, 2, 3).voters());
+        assertFalse(
+                FROM_ONE.isPossible(bad(Kind.UNUSABLE, mute(9, 4), mute(9, 4), is(State.SILENT))));
+        assertFalse(FROM_ONE.isPossible(bad(Kind.LOST, mute(0, 0), mute(0, 0), mute(0, 0))));
     }
 
     @Test

@@ -92,7 +92,12 @@ class NodeAdmissionModelTest {
         final TreeMap<Integer, NodeRow> rows = new TreeMap<>();
         final Map<Integer, Machine> served = new HashMap<>();
         final Map<Integer, Integer> heardAt = new HashMap<>();
-        final Map<Integer, Set<Long>> acknowledged = new HashMap<>();
+
+        /**
+         * By node: each write, and the epoch in which the replica set of its chunk was committed.
+         */
+        final Map<Integer, Map<Long, Long>> acknowledged = new HashMap<>();
+
         final Map<Integer, Disk> current = new HashMap<>();
         int stores;
         int now;
@@ -130,7 +135,10 @@ class NodeAdmissionModelTest {
                     }
                     machine.disk.writes.add(++numbers);
                     machine.disk.end++;
-                    acknowledged.get(machine.node).add(numbers);
+                    long since = 1 + random.nextLong(numbers);
+                    acknowledged
+                            .get(machine.node)
+                            .put(numbers, row.mute().covers(since) ? numbers : since);
                     heardAt.put(machine.node, now);
                     rows.put(machine.node, row.withLogEnd(machine.disk.end));
                 }
@@ -195,17 +203,15 @@ class NodeAdmissionModelTest {
                 return null;
             }
             int number = row.id().value();
-            boolean votes = row.muteEpoch() != fresh;
-            var needed = acknowledged.computeIfAbsent(number, _ -> new HashSet<>());
-            if (votes && !disk.writes.containsAll(needed)) {
+            var needed = new HashMap<>(acknowledged.computeIfAbsent(number, _ -> new HashMap<>()));
+            needed.values().removeIf(row.mute()::covers);
+            if (!disk.writes.containsAll(needed.keySet())) {
                 return "node " + number + " votes without all that it acknowledged";
             }
-            if (!votes && current.get(number) == disk) {
+            if (current.get(number) == disk && !row.mute().equals(rows.get(number).mute())) {
                 return "node " + number + " lost its vote for nothing";
             }
-            if (!votes) {
-                needed.clear();
-            }
+
             var last = served.put(number, machine);
             if (last != null && last != machine && last.runs && last.node == number) {
                 return "node " + number + " was taken from a running process";

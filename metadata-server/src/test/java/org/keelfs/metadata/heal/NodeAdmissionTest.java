@@ -14,6 +14,7 @@ import org.keelfs.metadata.heal.NodeAdmission.Known;
 import org.keelfs.metadata.heal.NodeAdmission.LastStart;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.register.Muteness;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /** Each case of a registration; {@link NodeAdmissionModelTest} mixes them. */
@@ -41,7 +42,8 @@ class NodeAdmissionTest {
                 1000,
                 50,
                 500,
-                7,
+                Muteness.since(7),
+                List.of(),
                 false,
                 "m",
                 0,
@@ -85,7 +87,7 @@ class NodeAdmissionTest {
     private NodeRow assertAdmitted(int number, long muteEpoch, RegisterNodeRequest.Builder asked) {
         var row = assertInstanceOf(Answer.Admitted.class, decide(asked)).row();
         assertEquals(number, row.id().value());
-        assertEquals(muteEpoch, row.muteEpoch());
+        assertEquals(muteEpoch, row.mute().before());
         assertEquals(START, row.lastStart());
         assertEquals(asked.getLogEnd(), row.logEnd());
         assertArrayEquals(asked.getStoreIdentity().toByteArray(), row.storeIdentity());
@@ -121,6 +123,19 @@ class NodeAdmissionTest {
         assertAdmitted(17, FRESH, node1().clearStarts().addStarts(999).addStarts(START));
         assertAdmitted(17, FRESH, node1().setLogEnd(499));
         assertAdmitted(17, FRESH, node1().setLogDamaged(true));
+    }
+
+    @Test
+    void theNewerStoreIsMuteOnlyForTheTimeInWhichAnOlderCopyServed() {
+        var older = node1().setStarts(1, 2_001).setLogEnd(400).build();
+        var row =
+                assertInstanceOf(
+                                Answer.Admitted.class,
+                                NodeAdmission.decide(all, "node1", older, 60))
+                        .row();
+        know(row, LastStart.SILENT);
+        assertEquals(new Muteness(7, 60, FRESH), assertAdmitted(17, 7, node1()).mute());
+        assertAdmitted(17, FRESH, node1().setLogEnd(499));
     }
 
     @Test

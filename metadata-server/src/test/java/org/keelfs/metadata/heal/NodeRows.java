@@ -1,7 +1,9 @@
 package org.keelfs.metadata.heal;
 
+import java.util.List;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.register.Muteness;
 
 /** Rows of storage nodes for tests. */
 public final class NodeRows {
@@ -20,7 +22,8 @@ public final class NodeRows {
                 1,
                 1,
                 0,
-                0,
+                Muteness.NONE,
+                List.of(),
                 false,
                 "",
                 0,

@@ -23,6 +23,7 @@ import org.keelfs.node.store.LogRecord;
 import org.keelfs.node.store.RunWords;
 import org.keelfs.node.store.SectorIndex;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
@@ -77,7 +78,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     private volatile long floor;
     private volatile long floorPosition;
     private final Object floorLock = new Object();
-    private volatile long muteEpoch;
+    private volatile Muteness muteness = Muteness.NONE;
 
     /**
      * Opens the table.
@@ -162,8 +163,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public void mute(long epoch) {
-        muteEpoch = epoch;
+    public void mute(Muteness mute) {
+        muteness = mute;
     }
 
     // ---- appending ----
@@ -290,8 +291,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public long muteEpoch() {
-        return muteEpoch;
+    public Muteness muteness() {
+        return muteness;
     }
 
     @Override

@@ -10,8 +10,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BiFunction;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -31,10 +31,12 @@ import org.keelfs.node.store.StoreFailedException;
 import org.keelfs.node.store.StoredSectors;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.CopySeal;
+import org.keelfs.register.Hint;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRegister;
+import org.keelfs.register.RescueSeal;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
@@ -47,8 +49,10 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
+import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.DigestValue;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -89,7 +93,7 @@ public final class ChunkMover implements AutoCloseable {
     private final ChunkIndex index;
     private final Scrubber scrubber;
     private final Executor executor;
-    private final BiFunction<String, Integer, RpcClient> connect;
+    private final Function<Replica, RpcClient> connect;
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
     private final Map<String, RpcClient> peers = new ConcurrentHashMap<>();
@@ -97,7 +101,7 @@ public final class ChunkMover implements AutoCloseable {
 
     /**
      * @param executor runs orders, which take seconds
-     * @param connect makes a client for the node at a host and port
+     * @param connect makes a client for the node of a replica
      * @param onFatal called for bugs: the process has to halt
      */
     public ChunkMover(
@@ -105,7 +109,7 @@ public final class ChunkMover implements AutoCloseable {
             ChunkIndex index,
             Scrubber scrubber,
             Executor executor,
-            BiFunction<String, Integer, RpcClient> connect,
+            Function<Replica, RpcClient> connect,
             Consumer<Throwable> onFatal) {
         this.store = store;
         this.index = index;
@@ -133,9 +137,14 @@ public final class ChunkMover implements AutoCloseable {
             var calls =
                     new ReplicaCalls(
                             order.getReplicasList(),
-                            (host, port) ->
+                            node ->
                                     peers.computeIfAbsent(
-                                            host + ":" + port, _ -> connect.apply(host, port)));
+                                            node.getName()
+                                                    + "@"
+                                                    + node.getHost()
+                                                    + ":"
+                                                    + node.getPort(),
+                                            _ -> connect.apply(node)));
             if (order.getToCount() == 0) {
                 reply.setBytes(new Copy(chunk, order, calls).run());
             } else {
@@ -177,8 +186,14 @@ public final class ChunkMover implements AutoCloseable {
         long limitNs = whole.isEmpty() ? SEAL_NS : MEND_NS;
         var times = new RoundTimes(ATTEMPT_NS, System.nanoTime() + limitNs);
         var voters = new ReplicaSet(nodes(order.getFromList()));
-        var plan = new SealPlan(grant, voters, whole, null, times);
-        SealRound round = order.getCopy() ? new CopySeal(plan) : new SealRound(plan);
+        Hint hint = order.hasHint() ? RegisterCodec.decode(order.getHint()) : null;
+        var plan = new SealPlan(grant, voters, whole, hint, times);
+        SealRound round;
+        if (order.getCopy()) {
+            round = new CopySeal(plan);
+        } else {
+            round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
+        }
         SealOutcome outcome = new RoundCaller<SealOutcome>(calls).run(round);
         if (!(outcome instanceof SealOutcome.Sealed opened)) {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);

@@ -25,9 +25,9 @@ final class ReplicaCalls {
     private final Map<NodeId, Replica> replicas = new HashMap<>();
     private final PeerClients peers;
 
-    /** Connections to other nodes, by address. */
+    /** Connections to other nodes, by name and address. */
     interface PeerClients {
-        RpcClient to(String host, int port);
+        RpcClient to(Replica replica);
     }
 
     /**
@@ -58,7 +58,7 @@ final class ReplicaCalls {
                 RegisterCodec.encodeRequests(
                         List.of(replica.getCapability()),
                         List.of(new RegisterCodec.Operation(0, request)));
-        return peers.to(replica.getHost(), replica.getPort())
+        return peers.to(replica)
                 .call(RpcMethod.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS);
     }
 

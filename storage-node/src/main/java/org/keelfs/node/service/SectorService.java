@@ -237,7 +237,8 @@ public final class SectorService {
                         : new Membership.CopySource(
                                 new ChunkId(capability.getOrigin()),
                                 capability.getOriginEpoch(),
-                                capability.getCopiedEpoch()));
+                                capability.getCopiedEpoch()),
+                (capability.getRights() & CapabilityRights.HEAL) != 0);
     }
 
     private void run(int i, RegisterRequest request, Membership membership, SectorFrame frame) {

@@ -2,6 +2,7 @@ package org.keelfs.node.store;
 
 import java.util.List;
 import java.util.function.LongConsumer;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.ValueRun;
 
 /**
@@ -29,7 +30,7 @@ public interface SectorIndex extends AutoCloseable {
     void markAllDamaged() throws InterruptedException;
 
     /** Seals before this epoch do not count (R12); 0 for none. */
-    void mute(long epoch);
+    void mute(Muteness mute);
 
     /**
      * Runs of a chunk, in place or staged, whose bytes are in this segment, as {@link RunWords}.

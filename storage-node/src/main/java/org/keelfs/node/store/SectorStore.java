@@ -7,6 +7,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.register.Muteness;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -122,7 +123,7 @@ public final class SectorStore implements AutoCloseable {
                 "store open: {} records replayed, {} segments",
                 outcome.records(),
                 log.segments().size());
-        index.mute(identity.muteEpoch());
+        index.mute(identity.mute());
         threads.start("store-maintenance", this::maintain);
     }
 
@@ -159,12 +160,12 @@ public final class SectorStore implements AutoCloseable {
      * serves no call before.
      *
      * @param node number of this node
-     * @param muteEpoch seals before this epoch do not count (R12); 0 for none
+     * @param mute the chunks for which this store has no vote (R12)
      * @param registration its number
      */
-    public void registered(int node, long muteEpoch, long registration) throws IOException {
-        identity = identity.registered(files, node, muteEpoch, registration);
-        index.mute(identity.muteEpoch());
+    public void registered(int node, Muteness mute, long registration) throws IOException {
+        identity = identity.registered(files, node, mute, registration);
+        index.mute(identity.mute());
     }
 
     /** Position of the log's end when the store was opened. */

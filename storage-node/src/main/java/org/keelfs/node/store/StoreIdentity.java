@@ -7,6 +7,7 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
+import org.keelfs.register.Muteness;
 import org.keelfs.wire.MessageLimits;
 
 /**
@@ -22,18 +23,19 @@ import org.keelfs.wire.MessageLimits;
  *     12    4  1 while the store knows of lost records and no mute epoch covers them
  *     16   16  identity
  *     32   16  seed of the log's checksums
- *     48    8  mute epoch
+ *     48    8  mute before this epoch
  *     56    8  where the log ended, or -1
  *     64    8  number of the last registration
  *     72    4  node number, 0 before the first registration
  *     76    4  number n of starts
- *     80   8n  random id of each start, the oldest first
+ *     80   16  mute from and until these epochs
+ *     96   8n  random id of each start, the oldest first
  * </pre>
  *
  * @param identity 16 random bytes, made with the store
  * @param logSeed 16 random bytes that never leave the node
  * @param logDamaged acknowledged data is lost, and the metadata server does not know it yet
- * @param muteEpoch seals before this epoch do not count; 0: nothing was ever lost
+ * @param mute the chunks for which the store has no vote
  * @param logEnd end of the log, as the first start after the last registration found it; -1 when
  *     this start is registered. Later starts must not change it: their own records would hide that
  *     an older copy lacks some
@@ -46,7 +48,7 @@ public record StoreIdentity(
         byte[] identity,
         byte[] logSeed,
         boolean logDamaged,
-        long muteEpoch,
+        Muteness mute,
         long logEnd,
         long registration,
         int node,
@@ -57,11 +59,11 @@ public record StoreIdentity(
     /** Magic, checksum and format. Every format begins with these. */
     private static final int HEAD_BYTES = 12;
 
-    private static final int BYTES_MIN = 80;
+    private static final int BYTES_MIN = 96;
     private static final int MAGIC = 0x44494c4b;
 
     /** Raise this number with every change of this file, of the log or of the index. */
-    private static final int FORMAT = 3;
+    private static final int FORMAT = 4;
 
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;
@@ -84,7 +86,9 @@ public record StoreIdentity(
                             + NAME
                             + "': move its directory away to start as a new node");
         } else {
-            before = new StoreIdentity(random(), random(), false, 0, NO_END, 0, 0, List.of());
+            before =
+                    new StoreIdentity(
+                            random(), random(), false, Muteness.NONE, NO_END, 0, 0, List.of());
         }
         var starts = new ArrayList<>(before.starts);
         if (starts.size() == STARTS_MAX) {
@@ -95,7 +99,7 @@ public record StoreIdentity(
                         before.identity,
                         before.logSeed,
                         before.logDamaged,
-                        before.muteEpoch,
+                        before.mute,
                         before.logEnd,
                         before.registration,
                         before.node,
@@ -114,7 +118,7 @@ public record StoreIdentity(
                         identity,
                         logSeed,
                         logDamaged || damaged,
-                        muteEpoch,
+                        mute,
                         logEnd == NO_END ? end : logEnd,
                         registration,
                         node,
@@ -125,15 +129,15 @@ public record StoreIdentity(
     /**
      * The metadata server knows this start. Saves that.
      *
-     * @param muteSince from the server; the store never forgets a later one
+     * @param told from the server; the store never forgets where it was mute
      */
-    StoreIdentity registered(StoreFiles files, int number, long muteSince, long drawn)
+    StoreIdentity registered(StoreFiles files, int number, Muteness told, long drawn)
             throws IOException {
         return new StoreIdentity(
                         identity,
                         logSeed,
                         false,
-                        Math.max(muteEpoch, muteSince),
+                        mute.and(told),
                         NO_END,
                         drawn,
                         number,
@@ -178,16 +182,18 @@ public record StoreIdentity(
         byte[] identity = new byte[RANDOM_BYTES];
         byte[] seed = new byte[RANDOM_BYTES];
         in.get(identity).get(seed);
-        long muteEpoch = in.getLong();
+        long muteBefore = in.getLong();
         long logEnd = in.getLong();
         long registration = in.getLong();
         int node = in.getInt();
         var starts = new ArrayList<Long>();
-        for (int left = in.getInt(); left > 0; left--) {
+        int startCount = in.getInt();
+        var mute = new Muteness(muteBefore, in.getLong(), in.getLong());
+        for (int left = startCount; left > 0; left--) {
             starts.add(in.getLong());
         }
         return new StoreIdentity(
-                identity, seed, logDamaged, muteEpoch, logEnd, registration, node, starts);
+                identity, seed, logDamaged, mute, logEnd, registration, node, starts);
     }
 
     private static IOException damaged() {
@@ -201,11 +207,13 @@ public record StoreIdentity(
         var out = ByteBuffer.allocate(BYTES_MIN + 8 * starts.size()).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(MAGIC).putInt(0).putInt(FORMAT).putInt(logDamaged ? 1 : 0);
         out.put(identity).put(logSeed);
-        out.putLong(muteEpoch)
+        out.putLong(mute.before())
                 .putLong(logEnd)
                 .putLong(registration)
                 .putInt(node)
-                .putInt(starts.size());
+                .putInt(starts.size())
+                .putLong(mute.gapFrom())
+                .putLong(mute.gapUntil());
         starts.forEach(out::putLong);
         out.putInt(4, checksum(out.array()));
         out.flip();

@@ -18,6 +18,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.register.Digest;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaState.Status;
@@ -106,8 +107,8 @@ class LiveSegmentTest {
         }
 
         @Override
-        public void mute(long epoch) {
-            index.mute(epoch);
+        public void mute(Muteness mute) {
+            index.mute(mute);
         }
 
         @Override

@@ -29,6 +29,7 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.register.Digest;
 import org.keelfs.register.MemoryReplicaTable;
+import org.keelfs.register.Muteness;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaState.Status;
@@ -449,9 +450,9 @@ class SectorStoreTest {
                 assertEquals(1, life.index.state(chunk).promised());
             }
             assertEquals(List.of(2L), life.index.damagedChunks(10));
-            life.store.registered(7, 50, 1);
+            life.store.registered(7, new Muteness(50, 60, 70), 1);
             assertFalse(life.store.identity().logDamaged());
-            assertEquals(50, life.index.muteEpoch());
+            assertEquals(new Muteness(50, 60, 70), life.index.muteness());
         }
     }
 
@@ -461,7 +462,7 @@ class SectorStoreTest {
         var history = new ArrayList<Logged>();
         long end;
         try (var life = new Life(files, history)) {
-            life.store.registered(7, 0, 1);
+            life.store.registered(7, Muteness.NONE, 1);
             life.store.commit().awaitDurable(life.append(put(1, 0, 3, 1), history));
             end = life.store.logEnd();
             assertTrue(end >= history.getLast().position());
@@ -477,7 +478,7 @@ class SectorStoreTest {
             }
         }
         try (var life = new Life(files, history)) {
-            life.store.registered(7, 0, 1);
+            life.store.registered(7, Muteness.NONE, 1);
             assertTrue(life.store.logEnd() > found);
             assertEquals(1, life.store.identity().starts().size());
         }
