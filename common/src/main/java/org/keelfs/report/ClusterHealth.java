@@ -127,6 +127,16 @@ public record ClusterHealth(StatusReply status) {
     /** All problems. Those of the stored data come first. */
     public List<Concern> concerns() {
         var all = new ArrayList<Concern>();
+        if (status.getLostSectors() > 0) {
+            String text =
+                    "%,d sectors of 4 KiB have no good copy%s: keelfs fsck names the files and ranges"
+                            .formatted(
+                                    status.getLostSectors(),
+                                    status.getNodesList().stream().allMatch(NodeStatus::getAlive)
+                                            ? ""
+                                            : " on the nodes that answer");
+            all.add(new Concern("lost-sectors", text, Duration.ZERO));
+        }
         if (status.getMuteChunks() > 0) {
             String text =
                     ("%,d chunks cannot be read, because stores are older copies: start the newer stores, or run keelfs fsck --repair --from-one-replica")

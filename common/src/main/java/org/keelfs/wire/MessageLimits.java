@@ -49,6 +49,9 @@ public final class MessageLimits {
     /** Chunks with damaged sectors that one HEARTBEAT reports: the server looks each of them up. */
     public static final int UNREADABLE_CHUNKS_MAX = 16;
 
+    /** Ranges without a good copy that a node names of one chunk. It counts the others. */
+    public static final int LOST_RUNS_MAX = 32;
+
     /** Orders to drop a chunk in one answer to a HEARTBEAT; 25 bytes each. */
     public static final int DROPS_MAX = 4_096;
 

@@ -74,6 +74,7 @@ final class ClusterStatus {
                         .setHealingPaused(healer.bytesPerSecond() == 0)
                         .setHealingBytesPerSecond(healer.bytesPerSecond())
                         .setMuteChunks(census.muteChunks())
+                        .setLostSectors(healer.lostRanges().sectorCount())
                         .setCounted(census.isComplete());
         var shortOfReplicas = census.shortOfReplicas();
         // The census may name chunks that are deleted by now. A part must not exceed the whole.

@@ -5,11 +5,19 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.StringJoiner;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.repair.LostRanges.LostPart;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.Tables;
 import org.slf4j.Logger;
@@ -45,6 +53,7 @@ final class CheckRun implements Runnable {
         try {
             checkTables();
             checkReplicas();
+            tellLostBytes();
         } catch (CancellationException | InterruptedException _) {
             failed = "the check was ended";
         } catch (RuntimeException e) {
@@ -120,6 +129,45 @@ final class CheckRun implements Runnable {
 
     private List<Finding> findings(List<Verdict> verdicts, ReplicaMender mender) {
         return verdicts.stream().map(v -> v.finding(nodeNames, mender.note(v))).toList();
+    }
+
+    // ---- sectors ----
+
+    /** Reads and scrubs find damaged sectors, and healing finds out that no copy is good. */
+    private void tellLostBytes() {
+        var lost =
+                CompletableFuture.supplyAsync(
+                                () -> parts.healer().lostRanges().all(), parts.executor())
+                        .join();
+        List<Finding> found = new ArrayList<>();
+        for (LostPart part : lost) {
+            Finding finding = parts.log().read(tables -> finding(tables, part));
+            if (finding != null) {
+                found.add(finding);
+            }
+        }
+        tell(found, false);
+    }
+
+    private static @Nullable Finding finding(Tables tables, LostPart part) {
+        ChunkRow row = tables.chunk(part.chunk());
+        if (row == null) {
+            return null;
+        }
+        // The first file of a cloned chunk may be gone. The ranges then count from the chunk's
+        // begin.
+        InodeRow file = tables.inode(row.inode());
+        long begin = file == null ? 0 : row.index() * Chunks.chunkBytes(tables, file);
+        var ranges = new StringJoiner(", ", "bytes ", file == null ? " of " + row.id() : "");
+        int more = part.sectors();
+        for (SectorRun run : part.runs()) {
+            long first = begin + (long) run.first() * SectorRun.SECTOR_BYTES;
+            ranges.add(first + " to " + (first + (long) run.count() * SectorRun.SECTOR_BYTES - 1));
+            more -= run.count();
+        }
+        String detail =
+                ranges + (more > 0 ? " and " + more + " more sectors" : "") + " have no good copy";
+        return new Finding(Finding.Kind.LOST_BYTES, row.inode(), row.id(), detail, null);
     }
 
     // ---- reports ----

@@ -40,6 +40,8 @@ record Finding(
         COUNTER,
         /** A chunk without any replica. */
         LOST,
+        /** Sectors that no replica can read. */
+        LOST_BYTES,
         /** A chunk without a majority of its replicas. */
         UNUSABLE,
         /** A chunk with replicas that are silent, damaged or behind. */

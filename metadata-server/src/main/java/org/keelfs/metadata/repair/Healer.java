@@ -65,6 +65,7 @@ public final class Healer {
     private final NodeTable nodes;
     private final long afterMs;
     private final MoveDriver driver;
+    private final LostRanges lostRanges = new LostRanges();
     private final HealingProgress progress = new HealingProgress();
 
     private final Set<ChunkId> moving = new LinkedHashSet<>();
@@ -77,6 +78,7 @@ public final class Healer {
     private Set<NodeId> living = Set.of();
     private HealingRound round = new HealingRound();
     private long dueNs;
+    private long reviewNs;
     private String neededBefore = "";
     private long bytesPerSecond;
 
@@ -97,8 +99,10 @@ public final class Healer {
         this.clock = clock;
         this.nodes = nodes;
         this.afterMs = afterMs;
-        this.driver = new MoveDriver(log, executor, clock, nodes, links, layouts, issuer);
+        this.driver =
+                new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
         this.dueNs = clock.nanoTime();
+        this.reviewNs = dueNs;
     }
 
     /**
@@ -108,7 +112,9 @@ public final class Healer {
     public boolean needs(ChunkRow row, NodeId holder) {
         boolean lost = nodes.haveLostPartOf(row.id(), row.replicas());
         if (lost && spares.size() < SPARES_MAX) {
-            spares.computeIfAbsent(row.id(), _ -> new LinkedHashSet<>()).add(holder);
+            if (spares.computeIfAbsent(row.id(), _ -> new LinkedHashSet<>()).add(holder)) {
+                lostRanges.endPauses();
+            }
         }
         return needsSpare(row);
     }
@@ -128,6 +134,34 @@ public final class Healer {
                 Set<NodeId> holders = spares.remove(chunk);
                 if (row != null && holders != null) {
                     driver.giveAway(row, holders);
+                }
+            }
+        }
+    }
+
+    /** Sectors without a good copy. */
+    public LostRanges lostRanges() {
+        return lostRanges;
+    }
+
+    /** Asks again about lost sectors that may have been written, deleted or moved since. */
+    private void reviewLostRanges(long nowNs) {
+        if (nowNs - reviewNs < 0) {
+            return;
+        }
+        reviewNs = nowNs + RETRY_NS;
+        int asked = 0;
+        for (LostRanges.LostPart part : lostRanges.all()) {
+            var holder = new ReplicaSet(List.of(part.node()));
+            boolean reported =
+                    nodes.haveLostPartOf(part.chunk(), holder) && nodes.isAlive(part.node(), nowNs);
+            if (asked < TRIES && !(reported && lostRanges.pauses(part.chunk(), nowNs))) {
+                ChunkRow row = log.read(tables -> tables.chunk(part.chunk()));
+                if (row == null || !row.replicas().contains(part.node())) {
+                    lostRanges.forget(part.chunk());
+                } else if (nodes.isAlive(part.node(), nowNs)) {
+                    asked++;
+                    search(part.node(), part.chunk());
                 }
             }
         }
@@ -173,6 +207,7 @@ public final class Healer {
         nodes.tick(nowNs);
         lookAtNodes(nowNs);
         dropSpares();
+        reviewLostRanges(nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
         }
@@ -204,6 +239,7 @@ public final class Healer {
         if (!nowLiving.equals(living)) {
             living = nowLiving;
             round.onNodesChanged();
+            lostRanges.endPauses();
             dueNs = dueNs - nowNs > 0 ? nowNs : dueNs; // The pause is over.
         }
         Set<NodeId> nowLeaving = leaving();
@@ -317,6 +353,12 @@ public final class Healer {
      * lost.
      */
     public void restore(NodeId node, ChunkId chunk) {
+        if (!lostRanges.pauses(chunk, clock.nanoTime())) {
+            search(node, chunk);
+        }
+    }
+
+    private void search(NodeId node, ChunkId chunk) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
         Long retry = retryNs.get(chunk);
         boolean waits = moving.contains(chunk) || (retry != null && clock.nanoTime() - retry < 0);

@@ -16,6 +16,7 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
 import org.keelfs.register.Digest;
@@ -55,6 +56,7 @@ final class MoveDriver {
     private final NodeLinks links;
     private final Layouts layouts;
     private final CapabilityIssuer issuer;
+    private final LostRanges lost;
 
     MoveDriver(
             MetadataLog log,
@@ -63,7 +65,8 @@ final class MoveDriver {
             NodeTable nodes,
             NodeLinks links,
             Layouts layouts,
-            CapabilityIssuer issuer) {
+            CapabilityIssuer issuer,
+            LostRanges lost) {
         this.log = log;
         this.executor = executor;
         this.clock = clock;
@@ -71,6 +74,7 @@ final class MoveDriver {
         this.links = links;
         this.layouts = layouts;
         this.issuer = issuer;
+        this.lost = lost;
     }
 
     /**
@@ -91,30 +95,25 @@ final class MoveDriver {
                                 executor);
             }
         }
-        return copied.thenComposeAsync(
-                bytes ->
-                        seal(row, reseal)
-                                .thenApplyAsync(
-                                        epoch -> {
-                                            row.replicas().nodes().stream()
-                                                    .filter(node -> !reseal.to().contains(node))
-                                                    .forEach(
-                                                            node ->
-                                                                    giveAway(
-                                                                            row.id(), node, epoch));
-                                            return bytes;
-                                        },
-                                        executor),
-                executor);
+        return copied.thenComposeAsync(bytes -> seal(row, reseal).thenApply(_ -> bytes), executor);
     }
 
     /** Brings the damaged sectors of a replica back from the other replicas. */
     CompletableFuture<Long> restore(ChunkRow row, NodeId node) {
-        return order(row, node, null, 0, COPY_TIMEOUT_MS).thenApply(MoveChunkReply::getBytes);
+        return order(row, node, null, 0, COPY_TIMEOUT_MS)
+                .thenApplyAsync(
+                        reply -> {
+                            if (reply.getLostSectors() > 0 && reply.getUnanswered()) {
+                                throw new FsException(Errno.EIO, "a replica has not answered");
+                            }
+                            lost.onSearched(row.id(), node, reply, clock.nanoTime());
+                            return reply.getBytes();
+                        },
+                        executor);
     }
 
     /** Seals the chunk in a fresh epoch, and puts the new set into force. */
-    private CompletableFuture<Long> seal(ChunkRow before, Reseal reseal) {
+    private CompletableFuture<Void> seal(ChunkRow before, Reseal reseal) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
         // A rescue may rest on the row's digest, and must not follow another one.
         if (row == null
@@ -128,20 +127,39 @@ final class MoveDriver {
         }
         return layouts.drawForChange(row)
                 .thenComposeAsync(fresh -> sealIn(fresh, reseal), executor)
-                .whenCompleteAsync((_, _) -> layouts.endChange(row), executor)
-                .thenApply(ChunkRow::epoch);
+                .whenCompleteAsync((_, _) -> layouts.endChange(row), executor);
     }
 
-    private CompletableFuture<ChunkRow> sealIn(ChunkRow fresh, Reseal reseal) {
+    private CompletableFuture<Void> sealIn(ChunkRow fresh, Reseal reseal) {
         long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : MEND_TIMEOUT_MS;
         return order(fresh, reseal.sealer(), reseal, 0, timeoutMs)
                 .thenComposeAsync(
                         reply -> {
                             var there = reply.getDigest();
                             var digest = new Digest(there.getHigh(), there.getLow());
-                            return layouts.commitChange(fresh, reseal.to(), digest);
+                            return layouts.commitChange(fresh, reseal.to(), digest)
+                                    .thenAcceptAsync(
+                                            row ->
+                                                    onCommitted(
+                                                            fresh.replicas(),
+                                                            row,
+                                                            reseal.sealer(),
+                                                            reply),
+                                            executor);
                         },
                         executor);
+    }
+
+    /** Orders the leaving nodes to delete their replicas, unless the sealer lacks sectors. */
+    private void onCommitted(ReplicaSet before, ChunkRow row, NodeId sealer, MoveChunkReply reply) {
+        if (!reply.getUnanswered()) {
+            lost.onSearched(row.id(), sealer, reply, clock.nanoTime());
+        }
+        if (reply.getLostSectors() == 0) {
+            before.nodes().stream()
+                    .filter(node -> !row.replicas().contains(node))
+                    .forEach(node -> giveAway(row.id(), node, row.epoch()));
+        }
     }
 
     /** Orders nodes outside of the set to delete their replicas, when the set is on record. */
@@ -203,6 +221,7 @@ final class MoveDriver {
                         .setSectors(CHUNK_SECTORS_MAX)
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
+                        .setRestore(reseal == null && row.replicas().contains(target))
                         .setBytesPerSecond(bytesPerSecond);
         ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));

@@ -239,8 +239,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         int damaged = unreadable ? entry.runs.damagedSectors() : 0;
         entry.apply(record, live);
         noteDamage(entry);
-        if (unreadable) {
-            noteRepair(entry, damaged);
+        if (unreadable || record.mayBringLoss()) {
+            noteUnreadable(entry, damaged);
         }
         if (before != isReplica(entry)) {
             chunkCount.add(before ? -1 : 1);
@@ -262,11 +262,14 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         }
     }
 
-    private void noteRepair(ChunkEntry entry, int damagedBefore) {
+    private void noteUnreadable(ChunkEntry entry, int damagedBefore) {
         int damaged = entry.runs.damagedSectors();
-        repairedSectors.add(damagedBefore - damaged);
+        (damaged > damagedBefore ? damagedSectors : repairedSectors)
+                .add(Math.abs(damagedBefore - damaged));
         if (damaged == 0) {
             unreadableChunks.remove(entry.chunk);
+        } else {
+            unreadableChunks.add(entry.chunk);
         }
     }
 

@@ -26,6 +26,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.model.Timestamp;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.index.RecordsOnly;
+import org.keelfs.node.store.LostSector;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreFailedException;
 import org.keelfs.node.store.StoredSectors;
@@ -49,19 +50,21 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.DigestValue;
+import org.keelfs.wire.proto.NodeProto.Run;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
  * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
- * this node in it, and so brings what has changed since. If this node is a member already, the
- * first order restores its damaged sectors. Any thread; the executor runs the orders.
+ * this node in it, and so brings what has changed since. A third kind of order restores the damaged
+ * sectors of a member. Any thread; the executor runs the orders.
  */
 public final class ChunkMover implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ChunkMover.class);
@@ -145,11 +148,14 @@ public final class ChunkMover implements AutoCloseable {
                                                     + ":"
                                                     + node.getPort(),
                                             _ -> connect.apply(node)));
-            if (order.getToCount() == 0) {
-                reply.setBytes(new Copy(chunk, order, calls).run());
-            } else {
+            var copy = new Copy(chunk, order, calls);
+            if (order.getToCount() != 0) {
                 reply.setDigest(seal(chunk, order, calls));
+            } else if (!order.getRestore()) {
+                copy.run();
             }
+            // A source may have lost sectors that another replica has.
+            copy.restore(reply);
         } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
             LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));
@@ -252,24 +258,47 @@ public final class ChunkMover implements AutoCloseable {
             this.calls = calls;
         }
 
-        /** Returns the bytes that were copied. */
-        long run() throws InterruptedException {
-            boolean isMember = false;
-            List<SectorRun> damaged = List.of();
+        /** Copies the chunk, unless this node has a replica of its own. */
+        void run() throws InterruptedException {
+            boolean isMember;
             synchronized (index.lock(chunk)) {
                 var state = index.state(chunk);
                 isMember = state != null && state.sealed() != 0;
-                damaged = index.damagedRuns(chunk, whole(order));
             }
-            for (SectorRun run : damaged) {
-                for (int at = run.first(); at < run.end(); at += STEP_SECTORS) {
-                    restore(SectorRun.between(at, Math.min(at + STEP_SECTORS, run.end())));
-                }
+            int sectors = REST_SECTORS + 1;
+            for (int pass = 0; !isMember && pass < PASSES_MAX && sectors > REST_SECTORS; pass++) {
+                sectors = copyDifference();
             }
-            return isMember ? bytes : copy();
         }
 
-        /** Restores damaged sectors. If no replica has all of them, each may be elsewhere. */
+        /** Restores damaged sectors, and tells which are left. */
+        void restore(MoveChunkReply.Builder reply) throws InterruptedException {
+            List<SectorRun> before;
+            List<SectorRun> left = damaged();
+            do { // The first good sector starts a scrub, which may find more.
+                before = left;
+                for (SectorRun run : before) {
+                    for (int at = run.first(); at < run.end(); at += STEP_SECTORS) {
+                        restore(SectorRun.between(at, Math.min(at + STEP_SECTORS, run.end())));
+                    }
+                }
+                left = damaged();
+            } while (!left.equals(before));
+            reply.setBytes(bytes).setUnanswered(!failed.isEmpty());
+            reply.setLostSectors(left.stream().mapToInt(SectorRun::count).sum());
+            for (SectorRun run :
+                    left.subList(0, Math.min(left.size(), MessageLimits.LOST_RUNS_MAX))) {
+                reply.addLost(Run.newBuilder().setFirst(run.first()).setCount(run.count()));
+            }
+        }
+
+        private List<SectorRun> damaged() {
+            synchronized (index.lock(chunk)) {
+                return index.damagedRuns(chunk, whole(order));
+            }
+        }
+
+        /** If no replica has all of these sectors, each may be elsewhere. */
         private void restore(SectorRun run) throws InterruptedException {
             var fetch = new RegisterRequest.Fetch(chunk, ANY_EPOCH, run);
             int missing = run.count();
@@ -277,11 +306,6 @@ public final class ChunkMover implements AutoCloseable {
                 if (missing > 0 && !failed.contains(node)) {
                     missing -= restoreFrom(node, fetch);
                 }
-            }
-            if (missing > 0 && run.count() > 1) {
-                int middle = run.first() + run.count() / 2;
-                restore(SectorRun.between(run.first(), middle));
-                restore(SectorRun.between(middle, run.end()));
             }
         }
 
@@ -305,20 +329,16 @@ public final class ChunkMover implements AutoCloseable {
          * Reads the whole chunk first, because more sectors may be damaged. The source may be a
          * node outside of the set, which deletes its replica when no member reports damage.
          */
-        private int putRestored(List<ValueRun> values) throws InterruptedException {
+        private int putRestored(List<ValueRun> told) throws InterruptedException {
+            var values = told.stream().filter(value -> !LostSector.isLost(value)).toList();
+            if (values.isEmpty()) {
+                return 0;
+            }
             if (!scrubbed) {
                 scrubber.scrubNow(chunk);
                 scrubbed = true;
             }
             return put(values, register::onRestore);
-        }
-
-        private long copy() throws InterruptedException {
-            int sectors = REST_SECTORS + 1;
-            for (int pass = 0; pass < PASSES_MAX && sectors > REST_SECTORS; pass++) {
-                sectors = copyDifference();
-            }
-            return bytes;
         }
 
         /** Returns the number of sectors that were different. */

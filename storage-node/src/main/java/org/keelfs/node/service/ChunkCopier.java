@@ -193,7 +193,7 @@ public final class ChunkCopier {
         var plan =
                 locked(
                         origin.chunk(),
-                        () -> LocatedRead.of(0, origin.chunk(), piece, index, store.log()));
+                        () -> LocatedRead.of(0, origin.chunk(), piece, index, store.log(), true));
         if (plan == null) {
             throw new CopyFailed("sectors of it are damaged here");
         }

@@ -12,6 +12,7 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.LogPosition;
+import org.keelfs.node.store.LostSector;
 import org.keelfs.node.store.RunWords;
 import org.keelfs.node.store.Segment;
 import org.keelfs.node.store.SegmentLog;
@@ -35,9 +36,16 @@ final class LocatedRead {
     private final long[] words;
     private final Segment[] segments;
     private final int sectorCount;
+    private final boolean salvages;
 
     private LocatedRead(
-            int operation, ChunkId chunk, long[] words, Segment[] segments, int sectors) {
+            int operation,
+            ChunkId chunk,
+            long[] words,
+            Segment[] segments,
+            int sectors,
+            boolean salvages) {
+        this.salvages = salvages;
         this.operation = operation;
         this.chunk = chunk;
         this.words = words;
@@ -48,9 +56,16 @@ final class LocatedRead {
     /**
      * Finds the bytes of a run. Returns null when a sector is known to be damaged. The caller holds
      * the chunk's lock.
+     *
+     * @param salvages whether a damaged sector is answered with a {@link LostSector} instead
      */
     static @Nullable LocatedRead of(
-            int operation, ChunkId chunk, SectorRun run, ChunkIndex index, SegmentLog log) {
+            int operation,
+            ChunkId chunk,
+            SectorRun run,
+            ChunkIndex index,
+            SegmentLog log,
+            boolean salvages) {
         long[] words = index.places(chunk, run);
         int count = words.length / RunWords.WORDS;
         var held = new ArrayList<Segment>();
@@ -59,15 +74,19 @@ final class LocatedRead {
             if (RunWords.isHole(words, i)) {
                 continue;
             }
+            sectors += RunWords.count(words, i);
+            if (salvages && RunWords.isDamaged(words, i)) {
+                continue;
+            }
             var segment = log.segment(LogPosition.segment(RunWords.place(words, i)));
             if (RunWords.isDamaged(words, i) || segment == null || !segment.retain()) {
                 held.forEach(Segment::release);
                 return null;
             }
             held.add(segment);
-            sectors += RunWords.count(words, i);
         }
-        return new LocatedRead(operation, chunk, words, held.toArray(Segment[]::new), sectors);
+        return new LocatedRead(
+                operation, chunk, words, held.toArray(Segment[]::new), sectors, salvages);
     }
 
     /** Index of the operation in its frame. */
@@ -113,11 +132,21 @@ final class LocatedRead {
                 int length = run.count() * Payload.STORED_SECTOR_BYTES;
                 bytes = memory.slice(offset, length);
                 offset += length;
-                damaged |= !read(segments[next++], run, RunWords.place(words, i), bytes, index);
+                if (RunWords.isDamaged(words, i)) {
+                    LostSector.fill(bytes.bytes(), 0, run.count());
+                } else {
+                    damaged |= !read(segments[next++], run, RunWords.place(words, i), bytes, index);
+                }
             }
             values.add(new ValueRun(run, RunWords.timestamp(words, i), bytes));
         }
-        if (damaged) {
+        if (damaged && salvages) {
+            values =
+                    new ArrayList<>(
+                            values.stream()
+                                    .flatMap(value -> LostSector.split(value).stream())
+                                    .toList());
+        } else if (damaged) {
             memory.release();
             return new Fetched(
                     new RegisterReply.Refused(RegisterReply.Reason.DAMAGED), PayloadBuffer.EMPTY);
@@ -139,6 +168,7 @@ final class LocatedRead {
                     LogPosition.describe(place),
                     e.toString());
             var _ = index.markDamaged(chunk.value(), run.first(), run.count(), place);
+            LostSector.fill(bytes.bytes(), 0, run.count());
             return false;
         }
         boolean good = true;
@@ -156,6 +186,7 @@ final class LocatedRead {
                             run.first() + bad,
                             1,
                             place + (long) bad * Payload.STORED_SECTOR_BYTES);
+            LostSector.fill(bytes.bytes(), bad, bad + 1);
             bad = StoredSectors.firstBad(bytes.bytes(), bad + 1);
         }
         return good;

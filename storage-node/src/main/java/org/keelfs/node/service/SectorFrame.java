@@ -2,6 +2,7 @@ package org.keelfs.node.service;
 
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.List;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
@@ -31,6 +32,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     private final SegmentLog log;
     private final SectorAnswer[] answers;
     private final List<LocatedRead> reads = new ArrayList<>(0);
+    private final BitSet salvaged = new BitSet(0);
     private long position;
     private int readBytes;
     private int stampRuns;
@@ -59,13 +61,18 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     @Override
     public void replyValues(Integer operation, ChunkId chunk, SectorRun run, long needed) {
         position = Math.max(position, needed);
-        var plan = LocatedRead.of(operation, chunk, run, index, log);
+        var plan = LocatedRead.of(operation, chunk, run, index, log, salvaged.get(operation));
         if (plan == null) {
             reply(operation, new RegisterReply.Refused(RegisterReply.Reason.DAMAGED), needed);
         } else {
             reads.add(plan);
             readBytes += plan.bytes();
         }
+    }
+
+    /** This operation is one of healing: it gets the good sectors also beside damaged ones. */
+    void salvage(int operation) {
+        salvaged.set(operation);
     }
 
     void answer(int operation, SectorAnswer answer) {

@@ -242,6 +242,9 @@ public final class SectorService {
     }
 
     private void run(int i, RegisterRequest request, Membership membership, SectorFrame frame) {
+        if (membership.heals()) {
+            frame.salvage(i);
+        }
         synchronized (index.lock(request.chunk())) {
             register.onRequest(i, request, membership, frame);
         }

@@ -99,6 +99,9 @@ public final class LogRecord {
             var value = values.get(i);
             var run = value.run();
             RunWords.set(runs, i, run.first(), run.count(), value.timestamp(), value.isHole(), 0);
+            if (LostSector.isLost(value)) {
+                runs[i * RunWords.WORDS] = RunWords.header(run.first(), run.count(), false, true);
+            }
         }
         return new LogRecord(kind, chunk, state, epoch, runs, values.size());
     }
@@ -180,6 +183,15 @@ public final class LogRecord {
 
     public int runCount() {
         return runCount;
+    }
+
+    /** Whether the record may put a {@link LostSector} in place, also one that was staged. */
+    public boolean mayBringLoss() {
+        boolean may = kind == Kind.INSTALL;
+        for (int i = 0; i < runCount; i++) {
+            may |= RunWords.isDamaged(runs, i);
+        }
+        return may;
     }
 
     /** Number of stored sectors behind the header. */

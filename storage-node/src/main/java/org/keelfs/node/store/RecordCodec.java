@@ -27,7 +27,7 @@ import org.keelfs.register.ReplicaState;
  *     48    8  sealed
  *     56   16  digest
  *     72    8  epoch (STAGE, FLOOR)
- *     80 32*n  runs: first 4, count * 2 + hole 4, timestamp 24
+ *     80 32*n  runs: first 4, count * 4 + lost * 2 + hole 4, timestamp 24
  *      -       stored sectors of the runs that are no holes, in their order; each carries its own CRC
  *      -       zeros up to the next multiple of 64
  * </pre>
@@ -107,7 +107,10 @@ final class RecordCodec {
         long[] runs = record.runs();
         for (int i = 0; i < record.runCount(); i++) {
             out.putInt(RunWords.first(runs, i));
-            out.putInt(RunWords.count(runs, i) * 2 + (RunWords.isHole(runs, i) ? 1 : 0));
+            out.putInt(
+                    RunWords.count(runs, i) * 4
+                            + (RunWords.isDamaged(runs, i) ? 2 : 0)
+                            + (RunWords.isHole(runs, i) ? 1 : 0));
             int word = i * RunWords.WORDS;
             out.putLong(runs[word + 1]).putLong(runs[word + 2]).putLong(runs[word + 3]);
         }
@@ -188,9 +191,10 @@ final class RecordCodec {
         int at = start;
         for (int i = 0; i < runCount; i++) {
             int word = i * RunWords.WORDS;
-            int countAndHole = in.getInt(at + 4);
-            boolean hole = (countAndHole & 1) != 0;
-            runs[word] = RunWords.header(in.getInt(at), countAndHole >>> 1, hole, false);
+            int countAndFlags = in.getInt(at + 4);
+            boolean hole = (countAndFlags & 1) != 0;
+            boolean lost = (countAndFlags & 2) != 0;
+            runs[word] = RunWords.header(in.getInt(at), countAndFlags >>> 2, hole, lost);
             runs[word + 1] = in.getLong(at + 8);
             runs[word + 2] = in.getLong(at + 16);
             runs[word + 3] = in.getLong(at + 24);

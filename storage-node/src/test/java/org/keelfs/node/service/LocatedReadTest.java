@@ -91,7 +91,7 @@ class LocatedReadTest {
     }
 
     private RegisterReply read(SectorStore store, ChunkIndex index) {
-        var plan = locked(index, i -> LocatedRead.of(0, CHUNK, RUN, i, store.log()));
+        var plan = locked(index, i -> LocatedRead.of(0, CHUNK, RUN, i, store.log(), false));
         try {
             var fetched = plan.fetch(pool, index);
             fetched.memory().release();

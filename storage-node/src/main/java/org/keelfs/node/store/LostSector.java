@@ -1,0 +1,74 @@
+package org.keelfs.node.store;
+
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.CRC32C;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
+import org.keelfs.register.ValueRun;
+
+/**
+ * A stored sector that stands for one whose bytes are lost. Healing carries it with the sector's
+ * timestamp, so the rest of the chunk can move. The receiver marks the sector as damaged: reads
+ * fail, and a good copy can still restore it.
+ */
+public final class LostSector {
+    /** In place of nonce and tag. */
+    private static final byte[] MARK =
+            "KEELFS: THIS SECTOR IS LOST.".getBytes(StandardCharsets.US_ASCII);
+
+    private static final byte[] STORED = stored();
+
+    private LostSector() {}
+
+    private static byte[] stored() {
+        var crc = new CRC32C();
+        crc.update(MARK);
+        crc.update(new byte[SectorRun.SECTOR_BYTES]);
+        return ByteBuffer.allocate(Payload.STORED_SECTOR_BYTES)
+                .order(ByteOrder.LITTLE_ENDIAN)
+                .put(MARK)
+                .putInt((int) crc.getValue())
+                .array();
+    }
+
+    /** Replaces the stored sectors [from, end) behind the buffer's position. */
+    public static void fill(ByteBuffer sectors, int from, int end) {
+        for (int i = from; i < end; i++) {
+            sectors.put(sectors.position() + i * Payload.STORED_SECTOR_BYTES, STORED);
+        }
+    }
+
+    /** Whether a value of {@link #split} has lost sectors. */
+    public static boolean isLost(ValueRun value) {
+        return isLost(value, 0);
+    }
+
+    private static boolean isLost(ValueRun value, int index) {
+        if (!(value.payload() instanceof PayloadBuffer payload)) {
+            return false;
+        }
+        ByteBuffer bytes = payload.bytes();
+        int at = bytes.position() + index * Payload.STORED_SECTOR_BYTES;
+        return bytes.get(at) == MARK[0]
+                && bytes.slice(at, MARK.length).equals(ByteBuffer.wrap(MARK));
+    }
+
+    /** Cuts a value into parts that have only lost sectors or only good ones. */
+    public static List<ValueRun> split(ValueRun value) {
+        var parts = new ArrayList<ValueRun>();
+        SectorRun run = value.run();
+        int from = 0;
+        for (int i = 1; i <= run.count(); i++) {
+            if (i == run.count() || isLost(value, i) != isLost(value, from)) {
+                parts.add(value.within(new SectorRun(run.first() + from, i - from)));
+                from = i;
+            }
+        }
+        return parts;
+    }
+}
