@@ -11,10 +11,10 @@ import org.keelfs.model.Payload;
  */
 public final class MessageLimits {
     /**
-     * Layouts of one LAYOUT. Each takes up to 4 kB of the answer: seven replicas, each with its
-     * host and a capability.
+     * Layouts of one LAYOUT. Each takes up to 4.5 kB of the answer: seven replicas, each with its
+     * name, its host and a capability.
      */
-    public static final int LAYOUTS_MAX = 1_024;
+    public static final int LAYOUTS_MAX = 896;
 
     /** Chunk indexes that one LAYOUT may find, for all its wants together; 10 bytes each. */
     public static final int FOUND_CHUNKS_MAX = 1_024;

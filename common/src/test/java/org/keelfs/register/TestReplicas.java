@@ -118,6 +118,9 @@ public final class TestReplicas {
         }
 
         void damage() {
+            if (state() == null || state().status() != ReplicaState.Status.LIVE) {
+                return;
+            }
             var damaged =
                     new ReplicaState(
                             ReplicaState.Status.DAMAGED, state().promised(), 0, Digest.EMPTY);

@@ -49,6 +49,7 @@ class MessageLimitsTest {
                     Map.entry("LockSet.locks", 2 * LockTableConfig.RANGES_MAX),
                     Map.entry("LayoutRequest.wants", MessageLimits.LAYOUTS_MAX),
                     Map.entry("Layout.found", MessageLimits.FOUND_CHUNKS_MAX),
+                    Map.entry("MoveChunkReply.lost", MessageLimits.LOST_RUNS_MAX),
                     Map.entry("RegisterNodeRequest.starts", MessageLimits.STARTS_MAX),
                     Map.entry("StatusReply.mounts", MessageLimits.MOUNTS_SHOWN_MAX),
                     Map.entry("StatusReply.nodes", MessageLimits.NODES_MAX),

@@ -30,8 +30,6 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
-
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;

@@ -186,7 +186,9 @@ final class SimOpener {
     private void seal(SimLayout of, ChunkRow row) {
         var held = grant(row);
         boolean copy = row.origin() != null;
-        var plan = new SealPlan(held, held.set(), of.hint(), cluster.times());
+        // R8: the row does not know the writers of a SHARED epoch, so its hint means nothing.
+        var hint = cluster.options.shared ? null : of.hint();
+        var plan = new SealPlan(held, held.set(), hint, cluster.times());
         var session = client.session();
         var _ =
                 client.run(

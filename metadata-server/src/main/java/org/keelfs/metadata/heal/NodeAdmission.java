@@ -7,9 +7,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.wire.MessageLimits;
-
 import org.keelfs.register.Muteness;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.MutenessCodec;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
