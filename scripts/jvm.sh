@@ -44,10 +44,7 @@ jvm_flags() {
         # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
         storage-node) JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
         metadata-server)
-            JVM_FLAGS+=(-Xms56m -Xmn16m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1
-                # The dashboard takes connections from browsers. The headers of all of them must fit the heap.
-                -Dsun.net.httpserver.maxReqTime=20 -Djdk.httpserver.maxConnections=300
-                -Dsun.net.httpserver.maxReqHeaderSize=16384)
+            JVM_FLAGS+=(-Xms56m -Xmn16m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1)
             ;;
         # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.

@@ -1,10 +1,11 @@
 <configuration>
+  <conversionRule conversionWord="printable" class="org.keelfs.config.PrintableMessage"/>
   <!-- One log for every process: standard error, which scripts/up sends to DIR/log/NAME.log. The level is
        KEELFS_LOG_LEVEL, else what scripts/keelfs wants of the command, else INFO. -->
   <appender name="STDERR" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
     <encoder>
-      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [%thread] %logger{36} %msg%n</pattern>
+      <pattern>%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [%thread] %logger{36} %printable%n</pattern>
     </encoder>
   </appender>
   <!-- The last lines, for `keelfs debug collect`. -->

@@ -36,16 +36,18 @@ public final class FairBudget {
         return room;
     }
 
-    /** Adds an amount that the peer has already. */
+    /** Adds an amount that the peer has already. A negative amount is given back. */
     public synchronized void takeAnyway(Object peer, long amount) {
-        held.merge(peer, amount, Long::sum);
+        if (amount == 0) {
+            return;
+        }
+        held.merge(peer, amount, (had, more) -> had + more == 0 ? null : had + more);
         total += amount;
     }
 
     /** The peer does not use this amount any more. */
     public synchronized void giveBack(Object peer, long amount) {
-        held.computeIfPresent(peer, (_, had) -> had == amount ? null : had - amount);
-        total -= amount;
+        takeAnyway(peer, -amount);
     }
 
     /** What all peers have. */

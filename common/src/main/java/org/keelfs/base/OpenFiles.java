@@ -3,6 +3,7 @@ package org.keelfs.base;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.concurrent.locks.LockSupport;
 
 /** The limit of this process for file descriptors. Stateless. */
 public final class OpenFiles {
@@ -12,7 +13,41 @@ public final class OpenFiles {
     /** RLIMIT_NOFILE. The JVM has raised it to the hard limit at its start. */
     public static final int MAX = read();
 
+    private static final long PATIENCE_NS = 60_000_000_000L;
+    private static final long PAUSE_NS = 50_000_000;
+
     private OpenFiles() {}
+
+    /**
+     * A step that needs a descriptor.
+     *
+     * @param <T> what it opens
+     */
+    @FunctionalInterface
+    public interface Opener<T> {
+        /** Has no effect when it fails. */
+        T open() throws IOException;
+    }
+
+    /**
+     * Opens a file, and waits for up to a minute while the process or the system has no free
+     * descriptor. EMFILE and ENFILE say nothing about the disk.
+     */
+    public static <T> T patiently(Opener<T> opener) throws IOException {
+        long beganNs = System.nanoTime();
+        while (true) {
+            try {
+                return opener.open();
+            } catch (IOException e) {
+                // The JDK tells the errno only by its text.
+                if (!String.valueOf(e.getMessage()).contains("Too many open files")
+                        || System.nanoTime() - beganNs > PATIENCE_NS) {
+                    throw e;
+                }
+            }
+            LockSupport.parkNanos(PAUSE_NS);
+        }
+    }
 
     private static int read() {
         String name = "Max open files";

@@ -26,7 +26,8 @@ public final class RecentLog extends AppenderBase<ILoggingEvent> {
     @Override
     public void start() {
         layout.setContext(getContext());
-        layout.setPattern("%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [%thread] %logger{36} %msg%n");
+        layout.setPattern(
+                "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level [%thread] %logger{36} %printable%n");
         layout.start();
         super.start();
     }

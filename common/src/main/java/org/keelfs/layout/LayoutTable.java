@@ -51,6 +51,9 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Seals that never ended are forgotten after this. The next asker draws a fresh epoch. */
     private static final long SEALING_KEPT_NS = 600_000_000_000L;
 
+    /** Beyond this number the oldest seal is forgotten early. About 150 bytes each. */
+    private static final int SEALINGS_MAX = 50_000;
+
     private final LeaseTable leases;
     private final LayoutRules rules;
     private final LongSupplier epochs;
@@ -266,7 +269,11 @@ public final class LayoutTable<R extends ChunkRequest> {
                 InodeId inode = request.wants.get(i).inode();
                 if (!row.opened()) {
                     var sealing = new Sealing(row.epoch(), request.session, inode, nowNs, hint);
+                    sealings.remove(row.id());
                     sealings.put(row.id(), sealing);
+                    if (sealings.size() > SEALINGS_MAX) {
+                        sealings.remove(sealings.keySet().iterator().next());
+                    }
                 }
                 WholeChunk before = entry.getValue().before();
                 request.answers[i] =

@@ -3,6 +3,8 @@ package org.keelfs.lease;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +35,9 @@ final class LeaseQueues {
 
     /** A mount returns so many settled files within the tenth of a second until the next tick. */
     private static final int RECALLED_TOGETHER_MAX = 1_000;
+
+    /** Recalls of that size in one tick: more leases than the server can grant in this time. */
+    private static final int ASKED_TOGETHER_MAX = 16;
 
     private final LeaseTableConfig config;
     private final Map<Leasable, LeasedInode> inodes = new LinkedHashMap<>();
@@ -74,6 +79,11 @@ final class LeaseQueues {
 
     long leaseCount() {
         return leaseCount;
+    }
+
+    /** A quarter above the number at which leases are recalled; half while they are reclaimed. */
+    boolean isFull() {
+        return leaseCount - config.leasesMax() > config.leasesMax() / (grace ? 2 : 4);
     }
 
     long certainSince() {
@@ -461,13 +471,16 @@ final class LeaseQueues {
             return;
         }
         long surplus = -config.leasesMax();
-        LeaseSession most = null;
         for (LeaseSession session : sessions) {
             surplus += session.kept();
-            most = most == null || session.kept() > most.kept() ? session : most;
         }
-        if (most != null && surplus > 0) {
-            recallOldest(most, Math.min(surplus, RECALLED_TOGETHER_MAX), nowNs, out);
+        // Mounts return their leases side by side, so several are asked.
+        for (int i = 0; i < sessions.size() && i < ASKED_TOGETHER_MAX && surplus > 0; i++) {
+            LeaseSession most =
+                    Collections.max(sessions, Comparator.comparingInt(LeaseSession::kept));
+            long count = Math.min(surplus, RECALLED_TOGETHER_MAX);
+            recallOldest(most, count, nowNs, out);
+            surplus -= count;
         }
     }
 

@@ -21,6 +21,9 @@ public final class LeaseTable {
     /** A session that renews may reclaim for this many times {@link LeaseTableConfig#silenceNs}. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
+    /** Files that a mount flushes together on a slow line. */
+    private static final int EXCUSED_RECALLS_MAX = 16;
+
     private final LeaseTableConfig config;
     private final Map<SessionId, LeaseSession> sessions = new LinkedHashMap<>();
     private final LeaseQueues queues;
@@ -103,7 +106,7 @@ public final class LeaseTable {
         s.wantedNs = null;
         if (progress != s.progress) {
             s.progress = progress;
-            s.progressNs = nowNs;
+            noteProgress(s, nowNs);
         }
         if (reclaimed && s.reclaiming) {
             s.reclaiming = false;
@@ -168,7 +171,7 @@ public final class LeaseTable {
     public void onLocksReturned(InodeId id, long nowNs) {
         HeldLease lease = queues.onLocksOf(id);
         if (lease != null) {
-            lease.session.progressNs = nowNs;
+            noteProgress(lease.session, nowNs);
             queues.dropLocks(lease);
         }
     }
@@ -343,7 +346,7 @@ public final class LeaseTable {
         if (lease.generation != how.generation()) {
             return lease.state();
         }
-        s.progressNs = nowNs;
+        noteProgress(s, nowNs);
         HeldLease left = queues.giveBack(lease, how);
         LeaseState state = left == null ? LeaseState.none(id) : left.state();
         queues.settle(nowNs, out);
@@ -399,6 +402,18 @@ public final class LeaseTable {
         return next;
     }
 
+    /** Whether so many recalled leases are not returned that no call may ask for further ones. */
+    public boolean isFull() {
+        return queues.isFull();
+    }
+
+    /** In a full table, progress does not excuse a session that keeps many recalled leases. */
+    private void noteProgress(LeaseSession session, long nowNs) {
+        if (!isFull() || session.recalled.size() <= EXCUSED_RECALLS_MAX) {
+            session.progressNs = nowNs;
+        }
+    }
+
     public int sessionCount() {
         return sessions.size();
     }
@@ -420,7 +435,7 @@ public final class LeaseTable {
     }
 
     /** Laws that hold between any two inputs. Walks everything. */
-    void invariants() {
+    public void invariants() {
         queues.invariants();
     }
 

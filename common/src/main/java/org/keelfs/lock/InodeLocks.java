@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
+import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.SessionId;
@@ -25,23 +25,23 @@ public final class InodeLocks {
     /** Wanted locks by token, the longest wait first. */
     private final Map<Long, RangeLock> waiting = new LinkedHashMap<>();
 
-    private final IntConsumer total;
+    private final ObjIntConsumer<SessionId> total;
     private int rangeCount;
 
     public InodeLocks() {
-        this(_ -> {});
+        this((_, _) -> {});
     }
 
     /**
-     * @param total gets each change of {@link #rangeCount}
+     * @param total gets each change of {@link #rangeCount}, with the session of the ranges
      */
-    public InodeLocks(IntConsumer total) {
+    public InodeLocks(ObjIntConsumer<SessionId> total) {
         this.total = total;
     }
 
-    private void count(int change) {
+    private void count(LockOwner owner, int change) {
         rangeCount += change;
-        total.accept(change);
+        total.accept(owner.session(), change);
     }
 
     public int rangeCount() {
@@ -186,16 +186,16 @@ public final class InodeLocks {
         if (before != null && joins(before.getValue(), merged)) {
             merged = merged.from(before.getKey());
             ranges.remove(before.getKey());
-            count(-1);
+            count(lock.owner(), -1);
         }
         Map.Entry<Long, RangeLock> after = ranges.higherEntry(merged.start());
         if (after != null && joins(merged, after.getValue())) {
             merged = merged.upTo(after.getValue().end());
             ranges.remove(after.getKey());
-            count(-1);
+            count(lock.owner(), -1);
         }
         ranges.put(merged.start(), merged);
-        count(1);
+        count(lock.owner(), 1);
     }
 
     private static boolean joins(RangeLock left, RangeLock right) {
@@ -219,14 +219,14 @@ public final class InodeLocks {
         while (at != null && at.getKey() <= end) {
             RangeLock old = at.getValue();
             ranges.remove(old.start());
-            count(-1);
+            count(range.owner(), -1);
             if (old.start() < start) {
                 ranges.put(old.start(), old.upTo(start - 1));
-                count(1);
+                count(range.owner(), 1);
             }
             if (old.end() > end) {
                 ranges.put(end + 1, old.from(end + 1));
-                count(1);
+                count(range.owner(), 1);
             }
             at = ranges.higherEntry(old.start());
         }
@@ -237,7 +237,7 @@ public final class InodeLocks {
 
     public void remove(LockOwner owner) {
         TreeMap<Long, RangeLock> ranges = held.remove(owner);
-        count(ranges == null ? 0 : -ranges.size());
+        count(owner, ranges == null ? 0 : -ranges.size());
     }
 
     /** Removes the locks and the waits of a session. The sink gets the tokens of the waits. */

@@ -28,7 +28,10 @@ public record LockAnswer(Status status, @Nullable RangeLock conflict, boolean de
         TOO_MANY,
         /** A later request has overtaken this one, or it is too old to be known. No effect. */
         STALE,
-        /** The server has restarted and does not know all earlier locks yet. */
+        /**
+         * Ask again later: the server does not know all locks of before its restart yet, or has no
+         * room.
+         */
         GRACE,
         /** Too late to reclaim the lock, or another session has a conflicting one. */
         LOST

@@ -6,7 +6,9 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.keelfs.base.Invariant;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lock.LockAnswer.Status;
@@ -31,12 +33,22 @@ public final class LockTable {
      * A session that causes a recall asks again later, so no request waits here for its answer.
      */
 
+    /** Heap for a range or a wait, and for a session's use of an inode. */
+    private static final int RANGE_BYTES = 200;
+
+    private static final int INODE_BYTES = 700;
+
+    /** A table without room looks for idle inodes this often. */
+    private static final long HURRIED_SWEEP_NS = 100_000_000;
+
     private final LockTableConfig config;
     private final LeaseTable leases;
-    private final LockWaits waits = new LockWaits();
+    private final FairBudget memory;
+    private final LockWaits waits;
     private final Map<InodeId, Inode> inodes = new LinkedHashMap<>();
     private final Map<SessionId, Session> sessions = new LinkedHashMap<>();
     private long nextSweepNs;
+    private @Nullable Long hurriedNs;
 
     /** State of one session. */
     private static final class Session {
@@ -67,6 +79,12 @@ public final class LockTable {
     public LockTable(LockTableConfig config, LeaseTable leases) {
         this.leases = leases;
         this.config = config;
+        var budget = new FairBudget(config.bytesMax());
+        this.memory = budget;
+        this.waits =
+                new LockWaits(
+                        (session, change) ->
+                                budget.takeAnyway(session, (long) change * RANGE_BYTES));
     }
 
     /**
@@ -91,16 +109,65 @@ public final class LockTable {
         if (sequence <= (last == null ? s.floor : last.sequence)) {
             return LockAnswer.of(Status.STALE);
         }
+        if (!hasRoom(session, op, last == null)) {
+            hurry(nowNs);
+            if (!hasRoom(session, op, !s.inodes.contains(id))) {
+                return refuse(s, session, sequence, id, op);
+            }
+            inode = inodes.get(id);
+        }
         if (inode == null) {
             inode = new Inode();
             inode.quietAtNs = nowNs;
             inodes.put(id, inode);
         }
-        s.inodes.add(id);
+        if (s.inodes.add(id)) {
+            memory.takeAnyway(session, INODE_BYTES);
+        }
         noteUser(inode, session, nowNs);
         LockAnswer answer = answer(session, id, inode, op, nowNs, out);
         inode.answered.put(session, new Answered(sequence, answer));
         return answer;
+    }
+
+    /** Locks that a mount has already, and their release, may go beyond the share for new ones. */
+    private boolean hasRoom(SessionId session, LockOp op, boolean firstUse) {
+        int ranges =
+                switch (op) {
+                    case LockOp.Lock _ -> 2;
+                    case LockOp.Unlock unlock -> unlock.range().end() == RangeLock.END_MAX ? 0 : 1;
+                    case LockOp.Test _, LockOp.Cancel _ -> 0;
+                    case LockOp.HandOver handOver -> handOver.locks().size();
+                    case LockOp.Reclaim reclaim -> reclaim.locks().size();
+                };
+        long bytes = (long) ranges * RANGE_BYTES + (firstUse ? INODE_BYTES : 0);
+        boolean wish = op instanceof LockOp.Lock || (firstUse && !(op instanceof LockOp.Reclaim));
+        return wish
+                ? memory.hasRoom(session, bytes)
+                : bytes == 0 || memory.total() + bytes <= config.bytesMax() / 2 * 3;
+    }
+
+    private LockAnswer refuse(Session s, SessionId session, long sequence, InodeId id, LockOp op) {
+        if (!(op instanceof LockOp.Lock || op instanceof LockOp.Test)) {
+            return LockAnswer.of(Status.GRACE);
+        }
+        // A delayed copy of this request must not take effect when there is room again.
+        LockAnswer answer = LockAnswer.of(Status.TOO_MANY);
+        Inode inode = inodes.get(id);
+        if (inode != null && s.inodes.contains(id)) {
+            inode.answered.put(session, new Answered(sequence, answer));
+        } else {
+            s.floor = Math.max(s.floor, sequence);
+        }
+        return answer;
+    }
+
+    /** Forgets the inodes without locks now. */
+    private void hurry(long nowNs) {
+        if (hurriedNs == null || nowNs - hurriedNs >= HURRIED_SWEEP_NS) {
+            hurriedNs = nowNs;
+            sweep(_ -> true);
+        }
     }
 
     /** Two sessions that take turns are faster when the server keeps the locks. */
@@ -156,7 +223,10 @@ public final class LockTable {
             LockOp.Lock op,
             long nowNs,
             LockEffects out) {
-        Invariant.check(delegatedTo(id) == null, "%s asks for its own delegation", session);
+        if (delegatedTo(id) != null) {
+            // No honest mount asks for locks that it grants itself.
+            return LockAnswer.of(Status.TOO_MANY);
+        }
         RangeLock wanted = op.range();
         InodeLocks locks = waits.locks(id);
         if (waits.waitOf(id, wanted.owner(), op.waiter()) != null) {
@@ -264,6 +334,7 @@ public final class LockTable {
                 waits.removeSession(id, session, out);
             }
         }
+        memory.giveBack(session, (long) s.inodes.size() * INODE_BYTES);
         sessions.remove(session);
     }
 
@@ -273,11 +344,15 @@ public final class LockTable {
             return;
         }
         nextSweepNs = nowNs + config.quietNs();
+        sweep(inode -> nowNs - inode.quietAtNs >= config.quietNs());
+    }
+
+    private void sweep(Predicate<Inode> old) {
         for (Map.Entry<InodeId, Inode> entry : List.copyOf(inodes.entrySet())) {
             Inode inode = entry.getValue();
             InodeLocks locks = waits.find(entry.getKey());
             boolean idle = delegatedTo(entry.getKey()) == null && (locks == null || locks.isIdle());
-            if (idle && nowNs - inode.quietAtNs >= config.quietNs()) {
+            if (idle && old.test(inode)) {
                 forget(entry.getKey(), inode);
             }
         }
@@ -290,6 +365,7 @@ public final class LockTable {
                     if (s != null) {
                         s.floor = Math.max(s.floor, last.sequence);
                         s.inodes.remove(id);
+                        memory.giveBack(session, INODE_BYTES);
                     }
                 });
         waits.drop(id);
@@ -342,6 +418,7 @@ public final class LockTable {
     /** Laws that hold between any two inputs. Walks everything. */
     void invariants() {
         waits.invariants();
+        Invariant.check(!sessions.isEmpty() || memory.total() == 0, "memory of ended sessions");
         for (Map.Entry<InodeId, Inode> entry : inodes.entrySet()) {
             Inode inode = entry.getValue();
             InodeLocks locks = waits.find(entry.getKey());

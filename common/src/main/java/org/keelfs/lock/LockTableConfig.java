@@ -8,12 +8,16 @@ package org.keelfs.lock;
  * @param rangesPerInodeMax ranges of one session on one inode; a hand-over must fit into one
  *     message
  * @param delegationsMax inodes whose locks one session may grant itself; each one takes 1 KiB there
+ * @param bytesMax heap for new locks; one session gets half. Locks that mounts have already may
+ *     take half as much again
  */
-public record LockTableConfig(long quietNs, int rangesPerInodeMax, int delegationsMax) {
+public record LockTableConfig(
+        long quietNs, int rangesPerInodeMax, int delegationsMax, long bytesMax) {
     /** Ranges of one session on one inode: 400 KiB in a message. */
     public static final int RANGES_MAX = 10_000;
 
-    /** For a cluster of machines. */
-    public static final LockTableConfig DEFAULT =
-            new LockTableConfig(2_000_000_000L, RANGES_MAX, 8_192);
+    /** For a cluster of machines. Locks get a fifth of the server's heap. */
+    public static LockTableConfig forHeap(long heapBytes) {
+        return new LockTableConfig(2_000_000_000L, RANGES_MAX, 8_192, heapBytes / 5);
+    }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.ObjIntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.InodeId;
@@ -36,14 +37,22 @@ final class LockWaits {
     /** Waits for fcntl locks by owner: the edges of the graph. */
     private final Map<LockOwner, Set<Wait>> byOwner = new LinkedHashMap<>();
 
+    private final ObjIntConsumer<SessionId> counts;
     private long lastToken;
+
+    /**
+     * @param counts gets each change of the number of ranges and waits of a session
+     */
+    LockWaits(ObjIntConsumer<SessionId> counts) {
+        this.counts = counts;
+    }
 
     @Nullable InodeLocks find(InodeId inode) {
         return inodes.get(inode);
     }
 
     InodeLocks locks(InodeId inode) {
-        return inodes.computeIfAbsent(inode, _ -> new InodeLocks());
+        return inodes.computeIfAbsent(inode, _ -> new InodeLocks(counts));
     }
 
     int waitCount() {
@@ -54,6 +63,9 @@ final class LockWaits {
     void drop(InodeId inode) {
         InodeLocks locks = inodes.remove(inode);
         Invariant.check(locks == null || !locks.hasWaits(), "dropped an inode that is waited for");
+        if (locks != null) {
+            locks.held().forEach(lock -> counts.accept(lock.owner().session(), -1));
+        }
     }
 
     /** The wait of this number, or null. */
@@ -92,6 +104,7 @@ final class LockWaits {
         Wait wait = new Wait(inode, ++lastToken, number, wanted.owner());
         locks(inode).await(wait.token, wanted);
         waits.put(wait.token, wait);
+        counts.accept(wait.owner.session(), 1);
         if (wait.owner.kind() == LockKind.POSIX) {
             byOwner.computeIfAbsent(wait.owner, _ -> new LinkedHashSet<>()).add(wait);
         }
@@ -104,6 +117,7 @@ final class LockWaits {
 
     private void forget(Wait wait) {
         waits.remove(wait.token);
+        counts.accept(wait.owner.session(), -1);
         Set<Wait> own = byOwner.get(wait.owner);
         if (own != null && own.remove(wait) && own.isEmpty()) {
             byOwner.remove(wait.owner);

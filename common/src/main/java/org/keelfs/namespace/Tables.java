@@ -8,6 +8,9 @@ import org.keelfs.model.SessionId;
 
 /** All tables of the metadata server. */
 public interface Tables extends NamespaceTables {
+    /** Memory of the rows that the running command has read and written; 0 outside of one. */
+    long heldBytes();
+
     /** Inodes with an id greater than this, at most {@code limit}. */
     List<InodeRow> inodesAfter(InodeId id, int limit);
 

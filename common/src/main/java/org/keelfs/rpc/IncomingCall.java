@@ -83,7 +83,11 @@ final class IncomingCall implements RpcRequest {
     /**
      * The answer gives the bytes back. The end of the connection does not: the call may wait on.
      */
-    private void reserve(long bytes) {
+    @Override
+    public void reserve(long bytes) {
+        if (answered.get()) {
+            return;
+        }
         if (!link.budgets().requests().take(link.subject(), bytes)) {
             throw new RpcException(RpcStatus.BUSY, "too many calls of this certificate wait");
         }

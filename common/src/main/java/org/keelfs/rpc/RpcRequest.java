@@ -21,6 +21,13 @@ public interface RpcRequest {
      */
     <M extends MessageLite> M decode(Parser<M> parser);
 
+    /**
+     * Counts further heap for the caller, until this call is answered.
+     *
+     * @throws RpcException BUSY when the caller's calls take too much
+     */
+    default void reserve(long heapBytes) {}
+
     /** Raw bytes behind the body. */
     PayloadBuffer payload();
 

@@ -13,11 +13,16 @@ public final class Overlay implements KeySpace {
     /** Marks a key that is not there. Compared by identity. */
     private static final byte[] DELETED = new byte[0];
 
+    /** Heap for a row, beside its key and value. */
+    private static final int ROW_BYTES = 80;
+
     private final KeySpace base;
     private final MemoryKeys changes = new MemoryKeys();
 
     /** Rows that the command has read from the base. Commands read some rows many times. */
     private final MemoryKeys read = new MemoryKeys();
+
+    private long heldBytes;
 
     /** Takes the changes key by key. A null value means deleted. */
     public interface Sink<X extends Exception> {
@@ -36,6 +41,7 @@ public final class Overlay implements KeySpace {
             byte[] stored = base.get(family, key);
             value = stored == null ? DELETED : stored;
             read.put(family, key, value);
+            heldBytes += ROW_BYTES + key.length + value.length;
         }
         return isDeleted(value) ? null : value;
     }
@@ -44,11 +50,18 @@ public final class Overlay implements KeySpace {
     public void put(Family family, byte[] key, byte[] value) {
         // An empty value must not be the object DELETED.
         changes.put(family, key, isDeleted(value) ? new byte[0] : value);
+        heldBytes += ROW_BYTES + key.length + value.length;
     }
 
     @Override
     public void delete(Family family, byte[] key) {
         changes.put(family, key, DELETED);
+        heldBytes += ROW_BYTES + key.length;
+    }
+
+    /** Memory of the rows that were read and changed, at most. */
+    long heldBytes() {
+        return heldBytes;
     }
 
     @SuppressWarnings("ReferenceEquality")

@@ -43,6 +43,11 @@ public final class StoredTables implements Tables {
     }
 
     @Override
+    public long heldBytes() {
+        return keys instanceof Overlay changes ? changes.heldBytes() : 0;
+    }
+
+    @Override
     public @Nullable InodeRow inode(InodeId id) {
         byte[] value = keys.get(Family.INODE, Keys.of(id.value()));
         return value == null ? null : RowCodec.inode(id, value);

@@ -1,6 +1,7 @@
 package org.keelfs.lease;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -77,6 +78,20 @@ class LeaseTableMadeTest {
         assertEquals(List.of(new InodeId(11)), recalled);
         table.onTick(SECOND, out);
         assertEquals(1, recalled.size());
+    }
+
+    @Test
+    void aSessionThatKeepsRecalledLeasesFillsTheTableAndIsEnded() {
+        table.onOpen(A, SECOND);
+        for (int inode = 10; inode < 100; inode++) {
+            assertEquals(LeaseMode.WRITE, made(A, inode));
+        }
+        assertTrue(table.isFull());
+        for (long second = 2; second <= 32 && table.isOpen(A); second++) {
+            assertTrue(table.onRenew(A, second, false, second * SECOND, out));
+            table.onTick(second * SECOND, out);
+        }
+        assertFalse(table.isOpen(A), "it only claimed progress");
     }
 
     @Test

@@ -42,7 +42,7 @@ final class LockTableTest {
                     1_000_000);
 
     private final LeaseTable leases = new LeaseTable(TIMES, 0, () -> 0);
-    private final LockTable table = new LockTable(LockTableConfig.DEFAULT, leases);
+    private final LockTable table = new LockTable(LockTableConfig.forHeap(160 << 20), leases);
     private final Recorder out = new Recorder();
     private long now = SECOND;
     private long sequence;
@@ -293,7 +293,7 @@ final class LockTableTest {
 
         @Test
         void theOldestGoesBackWhenASessionHasTooMany() {
-            int max = LockTableConfig.DEFAULT.delegationsMax();
+            int max = LockTableConfig.forHeap(160 << 20).delegationsMax();
             for (int i = 0; i < max; i++) {
                 lock(posix(A, 0, 9), new InodeId(100 + i), true);
             }
@@ -310,9 +310,9 @@ final class LockTableTest {
             ask(A, FILE, new LockOp.HandOver(List.of()));
             LockAnswer answer = lock(posix(B, 20, 29), FILE, true);
             assertEquals(new LockAnswer(Status.DONE, null, false), answer);
-            now += LockTableConfig.DEFAULT.quietNs() + 1;
+            now += LockTableConfig.forHeap(160 << 20).quietNs() + 1;
             ask(B, FILE, new LockOp.Test(posix(B, 0, 0)));
-            now += LockTableConfig.DEFAULT.quietNs() + 1;
+            now += LockTableConfig.forHeap(160 << 20).quietNs() + 1;
             assertTrue(lock(posix(B, 30, 39), FILE, true).delegated());
         }
 
@@ -377,7 +377,7 @@ final class LockTableTest {
             share(FILE);
             long late = ++sequence;
             unlock(posix(A, 0, 9), FILE);
-            now += 10 * LockTableConfig.DEFAULT.quietNs();
+            now += 10 * LockTableConfig.forHeap(160 << 20).quietNs();
             table.onTick(now);
             assertEquals(0, table.inodeCount());
             var op = new LockOp.Lock(posix(A, 0, 9), true, 1);

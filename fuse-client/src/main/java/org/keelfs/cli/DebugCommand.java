@@ -119,6 +119,11 @@ final class DebugCommand {
             zip.closeEntry();
         }
 
+        /** A peer chooses the name. It must neither leave its directory nor control a terminal. */
+        private static String fileName(ZipEntry entry) {
+            return entry.getName().replaceAll("[^A-Za-z0-9._-]", "_");
+        }
+
         /** Adds what a part sent, in a directory of its own. A part that is silent is noted. */
         private void add(ZipOutputStream zip, String part, Question question)
                 throws IOException, InterruptedException {
@@ -133,7 +138,7 @@ final class DebugCommand {
                 for (ZipEntry entry = from.getNextEntry();
                         entry != null;
                         entry = from.getNextEntry()) {
-                    zip.putNextEntry(new ZipEntry(part + "/" + entry.getName()));
+                    zip.putNextEntry(new ZipEntry(part + "/" + fileName(entry)));
                     from.transferTo(zip);
                     zip.closeEntry();
                 }

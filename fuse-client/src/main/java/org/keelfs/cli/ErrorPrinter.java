@@ -9,6 +9,7 @@ import java.util.Locale;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.base.Printable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
@@ -97,6 +98,6 @@ final class ErrorPrinter {
     }
 
     private static void print(String command, String line) {
-        System.err.println(command + ": " + line);
+        System.err.println(command + ": " + Printable.of(line));
     }
 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 import org.keelfs.wire.proto.MetadataProto.FsckFinding;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
@@ -114,17 +115,12 @@ final class FsckCommand implements Callable<Integer> {
     }
 
     private static void print(FsckFinding finding) {
-        String path = finding.getPath().isEmpty() ? "-" : printable(finding.getPath());
+        String path = finding.getPath().isEmpty() ? "-" : Printable.of(finding.getPath());
         System.out.printf(
                 "%s %s %s: %s%n",
                 finding.getRepaired() ? "repaired" : "left",
                 finding.getKind(),
                 path,
-                printable(finding.getDetail()));
-    }
-
-    /** A name may have characters that change the terminal. */
-    private static String printable(String text) {
-        return text.replaceAll("\\p{Cntrl}", "?");
+                Printable.of(finding.getDetail()));
     }
 }

@@ -2,6 +2,8 @@ package org.keelfs.cli;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.util.HexFormat;
+import org.keelfs.base.Printable;
 
 /** Output for programs. Stateless. */
 final class JsonOutput {
@@ -14,7 +16,19 @@ final class JsonOutput {
 
     static String text(Object value) {
         try {
-            return new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(value);
+            String json =
+                    new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(value);
+            // Jackson escapes only the control characters below the space.
+            var text = new StringBuilder();
+            for (int i = 0; i < json.length(); i++) {
+                char c = json.charAt(i);
+                if (c > ' ' && Printable.isControl(c)) {
+                    text.append("\\u").append(HexFormat.of().toHexDigits(c));
+                } else {
+                    text.append(c);
+                }
+            }
+            return text.toString();
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("records always become JSON", e);
         }

@@ -4,6 +4,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import org.keelfs.base.Printable;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import picocli.CommandLine.Command;
@@ -42,7 +43,10 @@ final class LsCommand implements Callable<Integer> {
             }
             for (VolumeFiles.Listed each : session.files().list(path)) {
                 System.out.println(
-                        withAttributes ? line(each.name(), each.attributes()) : each.name());
+                        Printable.of(
+                                withAttributes
+                                        ? line(each.name(), each.attributes())
+                                        : each.name()));
             }
         }
         return ExitCode.OK;

@@ -2,6 +2,7 @@ package org.keelfs.cli;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import org.keelfs.base.Printable;
 
 /**
  * One line on standard error that is written again and again. Shows nothing when standard error is
@@ -32,14 +33,14 @@ final class TerminalLine {
     /** Replaces the line. */
     void show(String line) {
         if (shown) {
-            System.err.print(CLEAR + line);
+            System.err.print(CLEAR + Printable.of(line));
         }
     }
 
     /** The last line stays on the terminal. */
     void end(String line) {
         if (shown) {
-            System.err.println(CLEAR + line);
+            System.err.println(CLEAR + Printable.of(line));
         }
     }
 

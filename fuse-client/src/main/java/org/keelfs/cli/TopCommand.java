@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.MountInspector.ProcessActivity;
 import org.keelfs.client.activity.MountInspector.Wait;
@@ -92,7 +93,7 @@ final class TopCommand implements Callable<Integer> {
 
     private static void print(boolean live, List<String> lines) {
         System.out.print(live ? CLEAR_SCREEN : "");
-        lines.forEach(System.out::println);
+        lines.stream().map(Printable::of).forEach(System.out::println);
     }
 
     private static List<String> mounts(StatusReply status) {

@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.keelfs.base.Printable;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.MountInspector.Wait;
 import picocli.CommandLine.Command;
@@ -38,11 +39,12 @@ final class WaitsCommand implements Callable<Integer> {
             System.out.printf(
                     "process %d (%s): %s of %s, for %.1f s%n    waits for %s%n",
                     wait.pid(),
-                    wait.program(),
+                    Printable.of(wait.program()),
                     wait.operation(),
-                    wait.path().startsWith("/") ? mountPoint + wait.path() : wait.path(),
+                    Printable.of(
+                            wait.path().startsWith("/") ? mountPoint + wait.path() : wait.path()),
                     wait.seconds(),
-                    wait.waitsFor());
+                    Printable.of(wait.waitsFor()));
         }
         return ExitCode.OK;
     }

@@ -8,7 +8,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -47,7 +46,6 @@ record AuthorityParts(@Nullable JoinService joins, ExecutorService signing) {
             RpcTransport transport,
             MetadataLog log,
             Executor executor,
-            ScheduledExecutorService timer,
             Consumer<AutoCloseable> opened)
             throws IOException {
         ExecutorService threads =
@@ -77,7 +75,7 @@ record AuthorityParts(@Nullable JoinService joins, ExecutorService signing) {
                         config.port());
         if (config.joinPort() != 0) {
             var address = new InetSocketAddress(config.host(), config.joinPort());
-            opened.accept(new JoinPort(address, joins, identity, threads, timer));
+            opened.accept(new JoinPort(address, joins, identity, threads));
         }
         opened.accept(
                 new CertificateKeeper(

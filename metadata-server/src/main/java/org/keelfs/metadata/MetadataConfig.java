@@ -75,6 +75,13 @@ public record MetadataConfig(
                         max = 100_000_000)
                 int leasesPerSession,
         @Setting(
+                        doc =
+                                "Sessions of all mounts, up to 30 kB of heap each; one certificate gets half",
+                        value = "2048",
+                        min = 2,
+                        max = 1_000_000)
+                int sessionsMax,
+        @Setting(
                         doc = "How often storage nodes report, ms",
                         value = "3000",
                         min = 1,

@@ -1,6 +1,6 @@
 package org.keelfs.metadata;
 
-import org.keelfs.base.InvariantViolation;
+import org.keelfs.base.FsException;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.join.CertificateService;
@@ -93,11 +93,13 @@ final class MetadataService implements RpcHandler {
                 () -> {
                     try {
                         handling.run();
-                    } catch (InvariantViolation bug) {
-                        rpc.fail(RpcStatus.FAILED, "the metadata server stops because of a bug");
-                        throw bug;
-                    } catch (RuntimeException e) {
-                        CallAnswers.fail(rpc, e);
+                    } catch (RpcException | FsException refused) {
+                        CallAnswers.fail(rpc, refused);
+                    } catch (RuntimeException bug) {
+                        CallAnswers.fail(rpc, bug);
+                        // The tables change all or nothing, but leases do not. Only if they are
+                        // broken now does the server end: mounts reclaim them after the restart.
+                        leases.invariants();
                     }
                 });
     }

@@ -97,6 +97,7 @@ final class ReadService {
     // ---- LOOKUP ----
 
     void lookup(RpcRequest rpc, Session session, LookupRequest request) {
+        leases.requireRoom();
         InodeId parent = new InodeId(request.getParent());
         if (!exists(session, parent)) {
             rpc.reply(LookupReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
@@ -190,6 +191,7 @@ final class ReadService {
     // ---- GET_INODE, ACQUIRE_LEASE ----
 
     void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
+        leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
             rpc.reply(GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
@@ -233,6 +235,7 @@ final class ReadService {
     }
 
     void acquire(RpcRequest rpc, Session session, AcquireLeaseRequest request) {
+        leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
             rpc.reply(staleLease());
@@ -280,6 +283,7 @@ final class ReadService {
     // ---- READ_DIRECTORY ----
 
     void readDirectory(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
+        leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
             rpc.reply(ReadDirectoryReply.newBuilder().setErrno(Errno.ESTALE.number()).build());

@@ -73,6 +73,8 @@ public final class RunningServer implements AutoCloseable {
     /** Precision of lease deadlines, ms. Well below the shortest of them. */
     private static final long TICK_MS = 100;
 
+    private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
+
     /** Leases may take a third of the heap. */
     private static final int LEASES_HEAP_SHARE = 3;
 
@@ -187,12 +189,12 @@ public final class RunningServer implements AutoCloseable {
                         TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs()),
                         clock.nanoTime());
         var census = new ReplicaCensus(log, nodes, clock);
-        var sessions = new Sessions();
+        var sessions = new Sessions(config.sessionsMax());
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var signer = new CapabilitySigner(base.keys());
         var issuer = new CapabilityIssuer(signer, clock, config.capabilityMs());
         var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
-        var lockTable = new LockTable(LockTableConfig.DEFAULT, table);
+        var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
         var ends = new SessionEnds(log, executor, sessions, locks, removals);
@@ -242,7 +244,7 @@ public final class RunningServer implements AutoCloseable {
                         healingRate()),
                 nodeService(base, epochs, nodes, census, garbage, issuer, healer),
                 fsck,
-                certificates(base, sessions, leases, timer),
+                certificates(base, sessions, leases),
                 incarnation);
     }
 
@@ -253,8 +255,7 @@ public final class RunningServer implements AutoCloseable {
                 ByteString.fromHex(readIdentity().self().subject()));
     }
 
-    private CertificateService certificates(
-            Base base, Sessions sessions, LeaseDriver leases, ScheduledExecutorService timer)
+    private CertificateService certificates(Base base, Sessions sessions, LeaseDriver leases)
             throws IOException {
         var parts =
                 AuthorityParts.start(
@@ -263,7 +264,6 @@ public final class RunningServer implements AutoCloseable {
                         transport,
                         base.log(),
                         base.executor(),
-                        timer,
                         open::push);
         return new CertificateService(
                 base.log(),
@@ -369,7 +369,7 @@ public final class RunningServer implements AutoCloseable {
                 TimeUnit.MILLISECONDS.toNanos(config.abandonMs()),
                 TimeUnit.MILLISECONDS.toNanos(config.renewMs()),
                 config.leasesPerSession(),
-                Runtime.getRuntime().maxMemory() / LEASES_HEAP_SHARE / LEASE_BYTES);
+                HEAP_BYTES / LEASES_HEAP_SHARE / LEASE_BYTES);
     }
 
     private void lock(Path directory) throws IOException {

@@ -1,5 +1,6 @@
 package org.keelfs.metadata;
 
+import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -173,7 +174,7 @@ final class SessionService {
         }
         var _ =
                 CompletableFuture.allOf(gone.toArray(CompletableFuture<?>[]::new))
-                        .thenCompose(_ -> record(rpc, request))
+                        .thenComposeAsync(_ -> record(rpc, request), executor)
                         .whenCompleteAsync(
                                 (opened, failure) -> {
                                     if (failure == null) {
@@ -193,18 +194,33 @@ final class SessionService {
 
     private CompletableFuture<OpenSessionCommand.NewSession> record(
             RpcRequest rpc, OpenSessionRequest request) {
+        ByteString subject = rpc.peer().subject();
+        if (!sessions.reserve(subject)) {
+            throw new FsException(
+                    org.keelfs.base.Errno.EBUSY,
+                    rpc.peer().commonName()
+                            + " has too many sessions; those of dead mounts end after some minutes");
+        }
         var command =
                 new OpenSessionCommand(
                         request.getVolume(),
                         request.getMountId().toByteArray(),
-                        rpc.peer().subject().toByteArray());
-        return log.submitForced(command);
+                        subject.toByteArray());
+        return log.submitForced(command)
+                .whenCompleteAsync(
+                        (_, failure) -> {
+                            if (failure != null) {
+                                sessions.release(subject);
+                            }
+                        },
+                        executor);
     }
 
     private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         Session session = sessions.add(opened.session());
+        sessions.release(session.subject());
         attach(session, rpc.peer());
         String more = limited.admit(List.of("opened", rpc.peer().subject()));
         if (more != null) {
@@ -236,7 +252,10 @@ final class SessionService {
         if (sessions.attach(session, peer)) {
             leases.reconnected(session.id());
         }
-        peer.onClose(() -> executor.execute(() -> sessions.detach(session, peer)));
+        // One action for a connection: one for each session would outlive the sessions.
+        if (sessions.watch(peer)) {
+            peer.onClose(() -> executor.execute(() -> sessions.detach(peer)));
+        }
     }
 
     void renew(RpcRequest rpc, Session session, RenewRequest request) {

@@ -94,6 +94,9 @@ final class SubmitService {
         RpcRequest rpc;
         Set<LeaseNeed> needs = Set.of();
 
+        /** Of the lease driver, while the batch keeps its inodes from others; else 0. */
+        long token;
+
         Batch(Key key, Session session, SubmitRequest request, RpcRequest rpc) {
             this.key = key;
             this.session = session;
@@ -137,9 +140,39 @@ final class SubmitService {
             before.fail(RpcStatus.CANCELLED, "sent again");
             return;
         }
+        if (request.getCommandsList().stream().anyMatch(c -> c.getCreate().getOpen())) {
+            leases.requireRoom();
+        }
         Batch batch = new Batch(key, session, request, rpc);
         running.put(key, batch);
-        clear(batch);
+        guarded(batch, () -> clear(batch));
+    }
+
+    /**
+     * Runs a step of a batch. After an exception the batch must keep no inode from other sessions.
+     * The exception must not reach the call that happened to start the step either.
+     */
+    private void guarded(Batch batch, Runnable step) {
+        try {
+            step.run();
+        } catch (RuntimeException e) {
+            end(batch);
+            CallAnswers.fail(batch.rpc, e);
+            release(batch, log.appliedPosition());
+        }
+    }
+
+    /**
+     * Lets other sessions have the inodes of the batch.
+     *
+     * @param position that the log has to force before; 0: none
+     */
+    private void release(Batch batch, long position) {
+        long token = batch.token;
+        batch.token = 0;
+        if (token != 0) {
+            leases.logged(token, position);
+        }
     }
 
     /** Step 1: no other mount may cache what is about to change. */
@@ -153,7 +186,8 @@ final class SubmitService {
                 new LeaseDriver.CallWaiter() {
                     @Override
                     public void granted(long token, List<LeaseState> states) {
-                        onClear(batch, token, position);
+                        batch.token = token;
+                        guarded(batch, () -> onClear(batch, position));
                     }
 
                     @Override
@@ -209,20 +243,20 @@ final class SubmitService {
     /**
      * @param position of the log when the needs were read
      */
-    private void onClear(Batch batch, long token, long position) {
+    private void onClear(Batch batch, long position) {
         if (position != log.appliedPosition()
                 && !batch.needs.containsAll(log.read(tables -> needs(tables, batch)))) {
             // During the wait other commands changed the names: they refer to other inodes now.
-            leases.applied(token);
+            release(batch, 0);
             clear(batch);
             return;
         }
         List<ChunkChange> exposed =
                 ends.isAnyEvicted() ? log.read(tables -> exposedChunks(tables, batch)) : List.of();
         if (exposed.isEmpty()) {
-            apply(batch, token);
+            apply(batch);
         } else {
-            fence(batch, token, exposed);
+            fence(batch, exposed);
         }
     }
 
@@ -254,7 +288,7 @@ final class SubmitService {
         return exposed;
     }
 
-    private void fence(Batch batch, long token, List<ChunkChange> exposed) {
+    private void fence(Batch batch, List<ChunkChange> exposed) {
         var _ =
                 log.submitForced(new ChunkCommand(exposed))
                         .thenComposeAsync(fencer::fence, executor)
@@ -262,13 +296,13 @@ final class SubmitService {
                         .whenCompleteAsync(
                                 (_, failure) -> {
                                     if (failure == null) {
-                                        apply(batch, token);
+                                        guarded(batch, () -> apply(batch));
                                         return;
                                     }
                                     LOG.warn(
                                             "Cannot fence chunks that an evicted mount may still write: {}",
                                             Futures.cause(failure).getMessage());
-                                    leases.applied(token);
+                                    release(batch, 0);
                                     end(batch);
                                     batch.rpc.fail(
                                             RpcStatus.BUSY,
@@ -278,7 +312,7 @@ final class SubmitService {
     }
 
     /** Step 3: write one log record. */
-    private void apply(Batch batch, long token) {
+    private void apply(Batch batch) {
         boolean force =
                 cutsChunk(batch)
                         || onlyPins(batch)
@@ -291,12 +325,13 @@ final class SubmitService {
                         batch.commands,
                         batch.request.getAcknowledgedSequence());
         var _ =
-                log.submit(command)
+                command.submitTo(log)
                         .thenComposeAsync(
                                 done -> forced(batch, done, force || lastInode != lastInode()),
                                 executor)
                         .whenCompleteAsync(
-                                (done, failure) -> onApplied(batch, token, done, failure),
+                                (done, failure) ->
+                                        guarded(batch, () -> onApplied(batch, done, failure)),
                                 executor);
     }
 
@@ -305,10 +340,7 @@ final class SubmitService {
      * gets every grant before its recall.
      */
     private void onApplied(
-            Batch batch,
-            long token,
-            Submitted<List<CommandResult>> done,
-            @Nullable Throwable failure) {
+            Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
         end(batch);
         if (failure == null) {
             batch.rpc.reply(reply(batch, done));
@@ -317,12 +349,10 @@ final class SubmitService {
             fail(batch, failure);
         }
         // Nothing depends on access times, so they keep no reader waiting.
-        if (failure == null
-                && batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR)) {
-            leases.logged(token, done.position());
-        } else {
-            leases.applied(token);
-        }
+        boolean seen = batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR);
+        // The first commands of a batch that failed may be in the log.
+        long position = failure == null ? done.position() : log.appliedPosition();
+        release(batch, seen ? position : 0);
     }
 
     /** The mount forgets the lease of an inode that it has removed, and never returns it. */

@@ -101,7 +101,7 @@ final class LockedInode {
      * @param ranges gets each change of the number of locked ranges
      */
     LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
-        this.own = new InodeLocks(ranges);
+        this.own = new InodeLocks((_, change) -> ranges.accept(change));
         this.inode = inode;
         this.table = table;
     }

@@ -163,7 +163,7 @@ class InterruptedLockTest {
     void anAbandonedConversionLeavesTheLockOfBefore() {
         openShared();
         locks.lock(shared(33));
-        long quietNs = LockTableConfig.DEFAULT.quietNs();
+        long quietNs = LockTableConfig.forHeap(160 << 20).quietNs();
         await().pollDelay(Duration.ofNanos(quietNs)).until(() -> true);
         unansweredProgram().cancel(true);
         locks.lock(shared(34));

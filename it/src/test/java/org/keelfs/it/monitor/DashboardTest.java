@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
@@ -262,13 +263,33 @@ final class DashboardTest {
     }
 
     @Test
+    void idleConnectionsKeepNoBrowserOut() throws IOException {
+        int port = URI.create(link()).getPort();
+        var idle = new ArrayList<Socket>();
+        try {
+            for (int i = 0; i < 350; i++) {
+                idle.add(new Socket("127.0.0.1", port));
+            }
+            String script =
+                    "printf 'GET / HTTP/1.1\\r\\nConnection: close\\r\\n\\r\\n' | openssl s_client -quiet -connect 127.0.0.1:"
+                            + port
+                            + " 2>/dev/null | grep -c '^HTTP/1.1 401' || true";
+            assertEquals("1\n", cluster.shell(script, Duration.ofSeconds(60)).orThrow());
+        } finally {
+            for (Socket socket : idle) {
+                socket.close();
+            }
+        }
+    }
+
+    @Test
     void aLinkWorksOnce() throws IOException {
         String link = link();
         try (var other = new Browser(directory.resolve("other"))) {
             other.open(link.replaceAll("/login.*", "/"));
             assertTrue(other.text("body").startsWith("Log in with"), "open to everybody");
             other.open(link);
-            other.await("#health", "chunks");
+            other.await("#nodes", "node1");
         }
         try (var third = new Browser(directory.resolve("third"))) {
             third.open(link);

@@ -30,6 +30,9 @@ public final class RemovalDriver {
     /** Ticks between two searches while there is nothing to remove. */
     private static final int IDLE_TICKS = 10;
 
+    /** Ended sessions in memory. Further ones are found in the tables later. */
+    private static final int SESSIONS_MAX = 1_000;
+
     private static final InodeId START = new InodeId(0);
 
     private final MetadataLog log;
@@ -37,6 +40,7 @@ public final class RemovalDriver {
     private final Deque<SessionId> endedSessions;
     private InodeId after = START;
     private boolean isStepping;
+    private boolean isSessionMissing;
     private int idleTicks;
 
     public RemovalDriver(MetadataLog log, Executor executor) {
@@ -60,13 +64,21 @@ public final class RemovalDriver {
 
     /** The session may have left pins and answers. */
     public void onSessionEnded(SessionId session) {
-        endedSessions.add(session);
+        if (endedSessions.size() < SESSIONS_MAX) {
+            endedSessions.add(session);
+        } else {
+            isSessionMissing = true;
+        }
     }
 
     /** Called ten times a second. */
     public void tick() {
         if (isStepping) {
             return;
+        }
+        if (endedSessions.isEmpty() && isSessionMissing) {
+            isSessionMissing = false;
+            log.read(RemovalDriver::endedSessions).forEach(this::onSessionEnded);
         }
         SessionId session = endedSessions.peek();
         if (session != null) {
@@ -101,7 +113,8 @@ public final class RemovalDriver {
                                     if (failure == null) {
                                         next.accept(done.result());
                                     } else {
-                                        LOG.warn("{} failed", command.kind(), failure);
+                                        // The log has reported it. The next tick tries again.
+                                        LOG.debug("{} failed", command.kind(), failure);
                                     }
                                 },
                                 executor);

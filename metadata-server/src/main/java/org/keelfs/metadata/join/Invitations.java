@@ -13,6 +13,9 @@ import org.keelfs.wire.proto.MetadataProto.InviteRequest;
  * restart of the server ends them. Thread-safe.
  */
 final class Invitations {
+    /** Each takes up to 9 kB, usually 300 bytes. */
+    static final int OPEN_MAX = 2_000;
+
     /**
      * @param inviter the administrator who has asked for it
      */
@@ -20,10 +23,15 @@ final class Invitations {
 
     private final Map<ByteString, Invitation> open = new HashMap<>();
 
-    synchronized void add(InviteRequest request, PeerIdentity inviter, long nowNs) {
+    /** Returns false when too many invitations are open. */
+    synchronized boolean add(InviteRequest request, PeerIdentity inviter, long nowNs) {
         open.values().removeIf(invitation -> nowNs - invitation.expiresNs >= 0);
+        if (open.size() >= OPEN_MAX) {
+            return false;
+        }
         long lifeNs = TimeUnit.MINUTES.toNanos(request.getMinutes());
         open.put(request.getProof(), new Invitation(request, inviter, nowNs + lifeNs));
+        return true;
     }
 
     /** An open invitation. Null: there is none, it was used before, or its time is over. */

@@ -12,6 +12,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -27,6 +28,9 @@ import org.slf4j.LoggerFactory;
 /** Invites machines, and issues certificates to those that were invited. Thread-safe. */
 public final class JoinService {
     private static final Logger LOG = LoggerFactory.getLogger(JoinService.class);
+
+    /** Anybody can cause a refusal. */
+    private static final ThrottledLog LIMITED = new ThrottledLog(LOG::warn);
 
     private static final int PROOF_BYTES = 32;
 
@@ -77,8 +81,10 @@ public final class JoinService {
         if (!usable) {
             reply.setErrno(Errno.EINVAL.number())
                     .setMessage("an invitation is good for 1 to " + MINUTES_MAX + " minutes");
+        } else if (!invitations.add(request, inviter, clock.nanoTime())) {
+            reply.setErrno(Errno.EAGAIN.number())
+                    .setMessage(Invitations.OPEN_MAX + " invitations are open already");
         } else {
-            invitations.add(request, inviter, clock.nanoTime());
             reply.setPort(port);
         }
         return reply.build();
@@ -178,7 +184,7 @@ public final class JoinService {
     }
 
     private static JoinReply refused(String from, String why) {
-        LOG.warn("{} may not join: {}", from, why);
+        LIMITED.say(List.of(from, why), from + " may not join: " + why);
         return JoinReply.newBuilder().setRefused(why).build();
     }
 

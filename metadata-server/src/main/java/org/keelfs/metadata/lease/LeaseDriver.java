@@ -20,6 +20,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 
@@ -81,6 +82,9 @@ public final class LeaseDriver implements LeaseEffects {
      */
     private static final long STOOD_STILL_NS = 10_000_000_000L;
 
+    /** Heap for one need of a request that waits. */
+    private static final int NEED_BYTES = 400;
+
     /** A command that a power cut could take back. */
     private record Unforced(long token, long position) {}
 
@@ -132,6 +136,9 @@ public final class LeaseDriver implements LeaseEffects {
      */
     public void request(
             SessionId session, List<LeaseNeed> needs, boolean answeredBefore, Waiter waiter) {
+        if (needs.size() > 1 && waiter instanceof CallWaiter caller) {
+            caller.call().reserve((long) needs.size() * NEED_BYTES);
+        }
         long token = ++lastToken;
         pending.put(token, waiter);
         long nowNs = clock.nanoTime();
@@ -293,6 +300,18 @@ public final class LeaseDriver implements LeaseEffects {
             table.onTick(now, this);
         }
         drain();
+    }
+
+    /** {@link LeaseTable#invariants}. */
+    public void invariants() {
+        table.invariants();
+    }
+
+    /** Refuses a call that would get further leases, while too many are not returned. */
+    public void requireRoom() {
+        if (table.isFull()) {
+            throw new RpcException(RpcStatus.BUSY, "mounts have yet to return recalled leases");
+        }
     }
 
     /** Recalls of inodes since the start. */

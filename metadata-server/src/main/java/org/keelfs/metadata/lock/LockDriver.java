@@ -62,7 +62,7 @@ public final class LockDriver implements LockEffects {
                         clock.nanoTime(),
                         this);
         if (answer.status() == LockAnswer.Status.GRACE) {
-            rpc.fail(RpcStatus.BUSY, "locks of before the restart are being reclaimed");
+            rpc.fail(RpcStatus.BUSY, "locks are being reclaimed, or too many are held");
         } else {
             rpc.reply(LockCodec.encode(answer, incarnation));
         }

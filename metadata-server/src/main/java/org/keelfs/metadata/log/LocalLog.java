@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.metadata.store.StoreException;
@@ -38,6 +39,7 @@ public final class LocalLog implements MetadataLog {
 
     private static final long QUICK_NS = 1_000_000;
 
+    private final ThrottledLog limited = new ThrottledLog(LOG::error);
     private final RocksStore store;
     private final Consumer<Throwable> onFatal;
     private final Thread committer;
@@ -84,8 +86,7 @@ public final class LocalLog implements MetadataLog {
      * Opens or creates the log and the tables in a directory of their own.
      *
      * @param threads makes the one thread of the log
-     * @param onFatal called once, from any thread, when the store failed or a command broke an
-     *     invariant: the process has to end
+     * @param onFatal called once, from any thread, when the store failed: the process has to end
      */
     public static LocalLog open(
             Path directory,
@@ -104,8 +105,15 @@ public final class LocalLog implements MetadataLog {
             return CompletableFuture.completedFuture(apply(command));
         } catch (FsException refused) {
             return CompletableFuture.failedFuture(refused);
-        } catch (RuntimeException | Error bug) {
-            fail(bug, "applying " + command.kind());
+        } catch (StoreException | StoreIsClosed | Error fatal) {
+            fail(fatal, "applying " + command.kind());
+            return CompletableFuture.failedFuture(fatal);
+        } catch (RuntimeException bug) {
+            // Nothing was written. A restart would only meet the same command again.
+            String more = limited.admit(command.kind());
+            if (more != null) {
+                LOG.error("{} failed and has changed nothing{}", command.kind(), more, bug);
+            }
             return CompletableFuture.failedFuture(bug);
         } finally {
             applying.unlock();

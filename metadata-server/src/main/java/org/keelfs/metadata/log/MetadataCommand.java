@@ -14,7 +14,7 @@ public interface MetadataCommand<T> {
     /**
      * Reads and changes the tables at the command's place in the log. An {@link FsException}
      * refuses the command: nothing changes, and the submitter gets the exception. Any other
-     * exception is a bug and ends the server.
+     * exception is a bug. It changes nothing either, and the server goes on.
      */
     T apply(Tables tables);
 

@@ -2,8 +2,11 @@ package org.keelfs.metadata.log;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Invariant;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.InodePool;
@@ -36,11 +39,41 @@ public record SubmitCommand(
      */
     private static final int FORGOTTEN_MAX = 4 * CommandQueue.BATCH_COMMANDS_MAX;
 
+    /**
+     * Rows that one record reads and writes, bytes. A short command may touch long rows: each new
+     * directory inherits up to 128 kB of access control lists.
+     */
+    private static final int RECORD_BYTES = 4 << 20;
+
     public SubmitCommand {
         commands = List.copyOf(commands);
     }
 
-    /** Answers in the order of the commands, without leases. */
+    /** Submits all commands: in one record, or in several if their rows are very long. */
+    public CompletableFuture<Submitted<List<CommandResult>>> submitTo(MetadataLog log) {
+        var results = new ArrayList<CommandResult>();
+        CompletableFuture<Submitted<List<CommandResult>>> last = log.submit(this);
+        // A loop: one stage for each of a thousand records could overflow the stack.
+        while (last.state() == Future.State.SUCCESS) {
+            Submitted<List<CommandResult>> done = last.resultNow();
+            results.addAll(done.result());
+            if (results.size() == commands.size()) {
+                return CompletableFuture.completedFuture(new Submitted<>(results, done.position()));
+            }
+            List<IssuedCommand> rest = commands.subList(results.size(), commands.size());
+            last =
+                    log.submit(
+                            new SubmitCommand(
+                                    session,
+                                    firstSequence + results.size(),
+                                    rest,
+                                    acknowledgedSequence));
+        }
+        Invariant.check(last.isDone(), "the log applies a command at once");
+        return last;
+    }
+
+    /** Answers in the order of the commands, without leases. A full record ends the list early. */
     @Override
     public List<CommandResult> apply(Tables tables) {
         SessionRow row = tables.session(session);
@@ -54,6 +87,9 @@ public record SubmitCommand(
         long sequence = firstSequence;
         for (IssuedCommand issued : commands) {
             results.add(answer(tables, row, sequence++, issued));
+            if (tables.heldBytes() >= RECORD_BYTES) {
+                break;
+            }
         }
         long acknowledged =
                 Math.clamp(

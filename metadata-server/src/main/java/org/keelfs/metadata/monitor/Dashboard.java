@@ -2,10 +2,6 @@ package org.keelfs.metadata.monitor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.sun.net.httpserver.HttpExchange;
-import com.sun.net.httpserver.HttpHandler;
-import com.sun.net.httpserver.HttpsConfigurator;
-import com.sun.net.httpserver.HttpsServer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -13,16 +9,19 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Semaphore;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
+import org.keelfs.port.OpenPort;
+import org.keelfs.port.WebCall;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.PresentCertificate;
@@ -48,13 +47,6 @@ public final class Dashboard implements AutoCloseable {
     /** A page of another site cannot set this header. */
     private static final String OWN_PAGE = "X-Keelfs";
 
-    private static final int ACTION_BYTES_MAX = 1_000;
-
-    /** Pages that are open at a time. */
-    private static final int STREAMS_MAX = 100;
-
-    private static final int WAITING_CONNECTIONS_MAX = 50;
-
     private static final Map<String, String> TYPES =
             Map.of(
                     "html", "text/html; charset=utf-8",
@@ -67,9 +59,10 @@ public final class Dashboard implements AutoCloseable {
     private final Supplier<String> metrics;
     private final MetricsTokens metricsTokens;
     private final DashboardLogins logins;
-    private final Semaphore streams = new Semaphore(STREAMS_MAX);
+
     private final ObjectMapper json = new ObjectMapper();
-    private final HttpsServer server;
+    private final SSLSocketFactory tls;
+    private final OpenPort port;
 
     /**
      * Starts to listen.
@@ -97,26 +90,17 @@ public final class Dashboard implements AutoCloseable {
         this.logins = new DashboardLogins(revoked);
         this.metricsTokens = new MetricsTokens(logins.secretIn(keyFile), revoked);
         try {
-            server = HttpsServer.create(address, WAITING_CONNECTIONS_MAX);
-            var tls = new PresentCertificate(identity).context();
-            server.setHttpsConfigurator(new HttpsConfigurator(tls));
+            tls = new PresentCertificate(identity).context().getSocketFactory();
+            port = new OpenPort(address, threads, this::serve);
         } catch (IOException e) {
             throw new IOException("dashboard-port: " + address + ": " + e.getMessage(), e);
         } catch (GeneralSecurityException e) {
             throw new IOException("the dashboard has no TLS: " + e.getMessage(), e);
         }
-        server.setExecutor(threads);
-        server.createContext("/", guarded("GET", this::file));
-        server.createContext("/login", this::login);
-        server.createContext("/history", guarded("GET", this::history));
-        server.createContext("/events", guarded("GET", this::events));
-        server.createContext("/action", guarded("POST", this::action));
-        server.createContext("/metrics", this::metrics);
-        server.start();
     }
 
     public int port() {
-        return server.getAddress().getPort();
+        return port.address().getPort();
     }
 
     /** Token of an administrator for {@code GET /metrics}. */
@@ -131,23 +115,41 @@ public final class Dashboard implements AutoCloseable {
 
     // ---- access ----
 
-    private HttpHandler guarded(String method, HttpHandler handler) {
-        return exchange -> {
-            try (exchange) {
-                if (user(exchange) == null) {
-                    answer(exchange, 401, "text/plain", "Log in with: keelfs dashboard\n");
-                } else if (!exchange.getRequestMethod().equals(method)) {
-                    answer(exchange, 405, "text/plain", method + " only\n");
-                } else {
-                    handler.handle(exchange);
-                }
-            }
-        };
+    private void serve(OpenPort.Visit visit) throws IOException {
+        var socket = (SSLSocket) tls.createSocket(visit.socket(), null, true);
+        var call = new WebCall(socket);
+        call.addHeader("Cache-Control", "no-store");
+        call.addHeader("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'");
+        call.addHeader("X-Content-Type-Options", "nosniff");
+        call.addHeader("Referrer-Policy", "no-referrer");
+        switch (call.path()) {
+            case "/login" -> login(call);
+            case "/metrics" -> metrics(call);
+            default -> guarded(visit, call);
+        }
+        socket.shutdownOutput();
     }
 
-    private @Nullable String user(HttpExchange exchange) {
-        return exchange.getRequestHeaders().getOrDefault("Cookie", List.of()).stream()
-                .flatMap(header -> Stream.of(header.split(";")))
+    private void guarded(OpenPort.Visit visit, WebCall call) throws IOException {
+        String method = call.path().equals("/action") ? "POST" : "GET";
+        if (user(call) == null) {
+            call.answer(401, "text/plain", "Log in with: keelfs dashboard\n");
+        } else if (!call.method().equals(method)) {
+            call.answer(405, "text/plain", method + " only\n");
+        } else if (!visit.keep()) {
+            call.answer(503, "text/plain", "too many pages are open\n");
+        } else {
+            switch (call.path()) {
+                case "/history" -> history(call);
+                case "/events" -> events(call);
+                case "/action" -> action(call);
+                default -> file(call);
+            }
+        }
+    }
+
+    private @Nullable String user(WebCall call) {
+        return Stream.of(call.header("Cookie").split(";"))
                 .map(String::strip)
                 .filter(cookie -> cookie.startsWith(COOKIE + "="))
                 .map(cookie -> logins.userOf(cookie.substring(COOKIE.length() + 1)))
@@ -157,86 +159,58 @@ public final class Dashboard implements AutoCloseable {
     }
 
     /** Turns the token of a link into a cookie. */
-    private void login(HttpExchange exchange) throws IOException {
-        try (exchange) {
-            String query = String.valueOf(exchange.getRequestURI().getRawQuery());
-            String cookie =
-                    query.startsWith("token=")
-                            ? logins.login(query.substring("token=".length()))
-                            : null;
-            if (cookie == null) {
-                answer(
-                        exchange,
-                        403,
-                        "text/plain",
-                        "This link was used, or is too old. Make another: keelfs dashboard\n");
-                return;
-            }
-            exchange.getResponseHeaders()
-                    .set(
-                            "Set-Cookie",
-                            COOKIE + "=" + cookie + "; Path=/; Secure; HttpOnly; SameSite=Strict");
-            // Not a redirect: after one from another site a browser keeps a strict cookie back.
-            answer(
-                    exchange,
-                    200,
-                    "text/html; charset=utf-8",
-                    "<!doctype html><meta http-equiv=refresh content='0;url=/'><a href=/>Keelfs</a>");
+    private void login(WebCall call) throws IOException {
+        String query = call.query();
+        String cookie =
+                query.startsWith("token=")
+                        ? logins.login(query.substring("token=".length()))
+                        : null;
+        if (cookie == null) {
+            call.answer(
+                    403,
+                    "text/plain",
+                    "This link was used, or is too old. Make another: keelfs dashboard\n");
+            return;
         }
-    }
-
-    private static void answer(HttpExchange exchange, int status, String type, String text)
-            throws IOException {
-        answer(exchange, status, type, text.getBytes(StandardCharsets.UTF_8));
-    }
-
-    private static void answer(HttpExchange exchange, int status, String type, byte[] body)
-            throws IOException {
-        var headers = exchange.getResponseHeaders();
-        headers.set("Content-Type", type);
-        headers.set("Cache-Control", "no-store");
-        headers.set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'");
-        headers.set("X-Content-Type-Options", "nosniff");
-        headers.set("Referrer-Policy", "no-referrer");
-        exchange.sendResponseHeaders(status, body.length == 0 ? -1 : body.length);
-        exchange.getResponseBody().write(body);
+        call.addHeader(
+                "Set-Cookie",
+                COOKIE + "=" + cookie + "; Path=/; Secure; HttpOnly; SameSite=Strict");
+        // Not a redirect: after one from another site a browser keeps a strict cookie back.
+        call.answer(
+                200,
+                "text/html; charset=utf-8",
+                "<!doctype html><meta http-equiv=refresh content='0;url=/'><a href=/>Keelfs</a>");
     }
 
     // ---- pages ----
 
-    private void file(HttpExchange exchange) throws IOException {
-        String path = exchange.getRequestURI().getPath().substring(1);
+    private void file(WebCall call) throws IOException {
+        String path = call.path().replaceFirst("^/", "");
         String name = path.isEmpty() ? "index.html" : path;
         String type = TYPES.get(name.substring(name.lastIndexOf('.') + 1));
         try (InputStream file = Dashboard.class.getResourceAsStream("/dashboard/" + name)) {
             if (file == null || type == null || name.contains("/")) {
-                answer(exchange, 404, "text/plain", "not found\n");
+                call.answer(404, "text/plain", "not found\n");
             } else {
-                answer(exchange, 200, type, file.readAllBytes());
+                call.answer(200, type, file.readAllBytes());
             }
         }
     }
 
-    private void history(HttpExchange exchange) throws IOException {
+    private void history(WebCall call) throws IOException {
         byte[] body =
                 json.writeValueAsBytes(
                         Map.of("samples", monitor.samples(), "space", monitor.spaceHistory()));
-        answer(exchange, 200, "application/json", body);
+        call.answer(200, "application/json", body);
     }
 
     /** Server-sent events (HTML standard, 9.2): the whole view after each look. */
-    private void events(HttpExchange exchange) throws IOException {
-        if (!streams.tryAcquire()) {
-            answer(exchange, 503, "text/plain", "too many pages are open\n");
-            return;
-        }
+    private void events(WebCall call) throws IOException {
         try {
-            exchange.getResponseHeaders().set("Content-Type", "text/event-stream");
-            exchange.getResponseHeaders().set("Cache-Control", "no-store");
-            exchange.sendResponseHeaders(200, 0);
-            OutputStream body = exchange.getResponseBody();
+            OutputStream body = call.begin(200, "text/event-stream");
+            body.flush();
             Look look = monitor.awaitNext(0);
-            while (look != null && user(exchange) != null) {
+            while (look != null && user(call) != null) {
                 String event = "data: " + json.writeValueAsString(look.view()) + "\n\n";
                 body.write(event.getBytes(StandardCharsets.UTF_8));
                 body.flush();
@@ -246,29 +220,27 @@ public final class Dashboard implements AutoCloseable {
             Thread.currentThread().interrupt();
         } catch (IOException e) {
             LOG.debug("A page was closed: {}", e.getMessage());
-        } finally {
-            streams.release();
         }
     }
 
     // ---- actions ----
 
-    private void action(HttpExchange exchange) throws IOException {
-        if (exchange.getRequestHeaders().getFirst(OWN_PAGE) == null) {
-            answer(exchange, 403, "text/plain", "not from the dashboard\n");
+    private void action(WebCall call) throws IOException {
+        if (call.header(OWN_PAGE).isEmpty()) {
+            call.answer(403, "text/plain", "not from the dashboard\n");
             return;
         }
-        JsonNode wish = json.readTree(exchange.getRequestBody().readNBytes(ACTION_BYTES_MAX));
+        JsonNode wish = json.readTree(call.body());
         String what = wish.path("do").asText();
         String node = wish.path("node").asText();
         try {
             String message = act(what, node);
-            String done = "%s: %s %s".formatted(user(exchange), what, node).strip();
+            String done = Printable.of("%s: %s %s".formatted(user(call), what, node).strip());
             LOG.info("Dashboard, {}", done);
             monitor.lookSoon(done);
-            answer(exchange, 200, "text/plain", message + "\n");
+            call.answer(200, "text/plain", message + "\n");
         } catch (CompletionException | IllegalArgumentException e) {
-            answer(exchange, 409, "text/plain", e.getMessage() + "\n");
+            call.answer(409, "text/plain", e.getMessage() + "\n");
         }
     }
 
@@ -304,21 +276,18 @@ public final class Dashboard implements AutoCloseable {
 
     // ---- metrics ----
 
-    private void metrics(HttpExchange exchange) throws IOException {
-        try (exchange) {
-            String given = String.valueOf(exchange.getRequestHeaders().getFirst("Authorization"));
-            if (!given.startsWith(BEARER)
-                    || !metricsTokens.isGood(given.substring(BEARER.length()))) {
-                exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
-                answer(exchange, 401, "text/plain", "The token: keelfs dashboard --metrics\n");
-                return;
-            }
-            answer(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", metrics.get());
+    private void metrics(WebCall call) throws IOException {
+        String given = call.header("Authorization");
+        if (!given.startsWith(BEARER) || !metricsTokens.isGood(given.substring(BEARER.length()))) {
+            call.addHeader("WWW-Authenticate", "Bearer");
+            call.answer(401, "text/plain", "The token: keelfs dashboard --metrics\n");
+            return;
         }
+        call.answer(200, "text/plain; version=0.0.4; charset=utf-8", metrics.get());
     }
 
     @Override
     public void close() {
-        server.stop(0);
+        port.close();
     }
 }

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Base64;
-import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
@@ -24,12 +24,15 @@ final class DashboardLogins {
     private static final long LOGIN_NS = TimeUnit.HOURS.toNanos(12);
     private static final int SECRET_BYTES = 32;
 
+    /** Tokens, and logins. A further one ends the oldest. */
+    private static final int GRANTS_MAX = 1_000;
+
     private record Grant(PeerIdentity user, long untilNs) {}
 
     private final Predicate<PeerIdentity> revoked;
     private final SecureRandom random = new SecureRandom();
-    private final Map<String, Grant> tokens = new HashMap<>();
-    private final Map<String, Grant> logins = new HashMap<>();
+    private final Map<String, Grant> tokens = new LinkedHashMap<>();
+    private final Map<String, Grant> logins = new LinkedHashMap<>();
 
     /**
      * @param revoked whether the certificate of this holder is revoked
@@ -59,6 +62,9 @@ final class DashboardLogins {
     private String add(Map<String, Grant> grants, PeerIdentity user, long ns) {
         long nowNs = System.nanoTime();
         grants.values().removeIf(grant -> nowNs - grant.untilNs >= 0);
+        if (grants.size() >= GRANTS_MAX) {
+            grants.remove(grants.keySet().iterator().next());
+        }
         String secret = secret();
         grants.put(secret, new Grant(user, nowNs + ns));
         return secret;

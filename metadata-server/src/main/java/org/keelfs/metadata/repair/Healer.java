@@ -69,6 +69,10 @@ public final class Healer {
     private final HealingProgress progress = new HealingProgress();
 
     private final Set<ChunkId> moving = new LinkedHashSet<>();
+
+    /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
+    private static final int ORDERS_MAX = 50_000;
+
     private final Map<ChunkId, Long> retryNs = new LinkedHashMap<>();
 
     /** Nodes outside of a chunk's set that may have sectors which a member has lost. */
@@ -362,7 +366,10 @@ public final class Healer {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
         Long retry = retryNs.get(chunk);
         boolean waits = moving.contains(chunk) || (retry != null && clock.nanoTime() - retry < 0);
-        if (row != null && row.replicas().contains(node) && !waits) {
+        if (row != null
+                && row.replicas().contains(node)
+                && !waits
+                && moving.size() + retryNs.size() < ORDERS_MAX) {
             Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
             sources.addAll(spares.getOrDefault(chunk, Set.of()));
             var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));

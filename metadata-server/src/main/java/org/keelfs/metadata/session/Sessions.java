@@ -4,10 +4,13 @@ import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
@@ -17,7 +20,31 @@ import org.keelfs.security.tls.PeerIdentity;
 
 /** The open sessions and their connections. Confined to the service's executor. */
 public final class Sessions {
+    /** Connections of a session that are remembered. A mount has one or two. */
+    private static final int PEERS_MAX = 8;
+
     private final Map<SessionId, Session> open = new LinkedHashMap<>();
+    private final Set<RpcPeer> watched = new HashSet<>();
+
+    /** Open sessions and those that are being opened, by the subject of their certificate. */
+    private final FairBudget places;
+
+    /**
+     * @param sessionsMax of all certificates together; one of them gets half
+     */
+    public Sessions(long sessionsMax) {
+        this.places = new FairBudget(sessionsMax);
+    }
+
+    /** Keeps a place while a session is recorded. Returns false when there is none. */
+    public boolean reserve(ByteString subject) {
+        return places.take(subject, 1);
+    }
+
+    /** Ends a {@link #reserve}. */
+    public void release(ByteString subject) {
+        places.giveBack(subject, 1);
+    }
 
     /** One open session. */
     public static final class Session {
@@ -72,6 +99,7 @@ public final class Sessions {
     public Session add(SessionRow row) {
         Session session = new Session(row);
         open.put(row.id(), session);
+        places.takeAnyway(session.subject, 1);
         return session;
     }
 
@@ -85,7 +113,10 @@ public final class Sessions {
     }
 
     public void remove(SessionId id) {
-        open.remove(id);
+        Session session = open.remove(id);
+        if (session != null) {
+            release(session.subject);
+        }
     }
 
     /**
@@ -114,11 +145,23 @@ public final class Sessions {
         if (!session.peers.contains(peer)) {
             session.peers.add(peer);
         }
+        if (session.peers.size() > PEERS_MAX) {
+            session.peers.removeFirst();
+        }
         return first;
     }
 
-    public void detach(Session session, RpcPeer peer) {
-        session.peers.remove(peer);
+    /**
+     * Returns true once for each connection. The caller then reports its end by {@link #detach}.
+     */
+    public boolean watch(RpcPeer peer) {
+        return watched.add(peer);
+    }
+
+    /** This connection has ended. */
+    public void detach(RpcPeer peer) {
+        watched.remove(peer);
+        open.values().forEach(session -> session.peers.remove(peer));
     }
 
     public boolean isAttached(Session session, RpcPeer peer) {

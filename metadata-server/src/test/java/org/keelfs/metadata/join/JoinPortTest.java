@@ -12,11 +12,11 @@ import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -45,7 +45,6 @@ final class JoinPortTest {
     @TempDir Path directory;
 
     private final Set<String> revoked = ConcurrentHashMap.newKeySet();
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor();
     private CertificateAuthority authority;
     private JoinService service;
     private JoinPort port;
@@ -67,15 +66,13 @@ final class JoinPortTest {
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         service,
                         () -> identity,
-                        Executors.newVirtualThreadPerTaskExecutor(),
-                        timer);
+                        Executors.newVirtualThreadPerTaskExecutor());
         number = port.port();
     }
 
     @AfterEach
     void close() throws IOException {
         port.close();
-        timer.shutdownNow();
     }
 
     private OneTimeSecret invited(boolean onlyClient) {
@@ -188,7 +185,7 @@ final class JoinPortTest {
         ByteString proof = ByteString.copyFrom(new byte[32]);
         var request = InviteRequest.newBuilder().setProof(proof).setMinutes(1).build();
         long minuteNs = 60_000_000_000L;
-        invitations.add(request, ADMIN, 0);
+        assertTrue(invitations.add(request, ADMIN, 0));
         assertEquals(null, invitations.find(proof, minuteNs));
         assertEquals(request, invitations.find(proof, minuteNs - 1).request());
     }
@@ -203,10 +200,27 @@ final class JoinPortTest {
 
     @Test
     void callersThatSayNothingDoNotKeepOthersOut() throws IOException {
-        try (var one = new Socket("127.0.0.1", number);
-                var other = new Socket("127.0.0.1", number)) {
-            assertTrue(one.isConnected() && other.isConnected());
+        var idle = new ArrayList<Socket>();
+        try {
+            for (int i = 0; i < 200; i++) {
+                idle.add(new Socket("127.0.0.1", number));
+            }
             assertEquals("", join(invited(false), 1).getRefused());
+        } finally {
+            for (Socket socket : idle) {
+                socket.close();
+            }
         }
+    }
+
+    @Test
+    void openInvitationsHaveALimit() {
+        var invitations = new Invitations();
+        var request = InviteRequest.newBuilder().setMinutes(1);
+        for (int i = 0; i <= Invitations.OPEN_MAX; i++) {
+            request.setProof(ByteString.copyFromUtf8("proof" + i));
+            assertEquals(i < Invitations.OPEN_MAX, invitations.add(request.build(), ADMIN, 0));
+        }
+        assertTrue(invitations.add(request.build(), ADMIN, 60_000_000_000L));
     }
 }

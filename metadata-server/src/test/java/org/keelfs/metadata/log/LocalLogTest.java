@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -29,6 +30,7 @@ import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.VolumeRow;
@@ -171,11 +173,11 @@ class LocalLogTest {
     }
 
     @Test
-    void aCommandThatBreaksALawEndsTheServerAndLeavesNothing() {
+    void aCommandThatBreaksALawLeavesNothingAndTheLogGoesOn() {
         assertTrue(log.submit(new Broken()).isCompletedExceptionally());
-        assertEquals(1, fatal.size());
-        fatal.clear();
+        assertEquals(List.of(), fatal);
         assertNull(log.read(t -> t.volume(9)));
+        assertTrue(done(log.submitForced(new SetUp())));
     }
 
     @Test
@@ -198,5 +200,20 @@ class LocalLogTest {
         }
         assertTrue(log.forcedPosition() >= last);
         assertEquals(log.forcedPosition(), done(log.force(last)));
+    }
+
+    @Test
+    void aRecordEndsWhenItsRowsAreLong() {
+        done(log.submit(new SetUp()));
+        var set = new SetXattrCommand(InodeId.ROOT, Name.of("user.a"), new byte[60_000], 0, false);
+        var batch =
+                new SubmitCommand(
+                        SESSION,
+                        1,
+                        Collections.nCopies(200, new IssuedCommand(Caller.ROOT, 1, set)),
+                        0);
+        int first = done(log.submit(batch)).result().size();
+        assertTrue(first < 100, first + " commands in one record");
+        assertEquals(200, done(batch.submitTo(log)).result().size());
     }
 }

@@ -94,6 +94,11 @@ final class LocatedRead {
         return operation;
     }
 
+    /** Runs without bytes. They take room in an answer too. */
+    int holeCount() {
+        return words.length / RunWords.WORDS - segments.length;
+    }
+
     int bytes() {
         return sectorCount * Payload.STORED_SECTOR_BYTES;
     }

@@ -27,6 +27,9 @@ import org.keelfs.wire.SectorAnswer;
  * completes it. Tokens are indexes of operations.
  */
 final class SectorFrame implements ReplicaEffects<Integer> {
+    /** Heap for a run of an answer that waits for the log. */
+    private static final int RUN_HEAP_BYTES = 100;
+
     private final RpcRequest request;
     private final ChunkIndex index;
     private final SegmentLog log;
@@ -67,6 +70,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         } else {
             reads.add(plan);
             readBytes += plan.bytes();
+            stampRuns += plan.holeCount();
         }
     }
 
@@ -87,6 +91,13 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     /** Bytes that still have to be read from the log. */
     int readBytes() {
         return readBytes;
+    }
+
+    /** Counts the memory of the answers for the caller. Throws BUSY when it has too much. */
+    void reserve() {
+        if (stampRuns > 0) {
+            request.reserve((long) stampRuns * RUN_HEAP_BYTES);
+        }
     }
 
     /** Whether the answers so far are too long for one frame. */

@@ -22,6 +22,7 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.StampRun;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
@@ -169,7 +170,10 @@ public final class SectorService {
                     return;
                 }
             }
+            frame.reserve();
             finish(frame);
+        } catch (RpcException e) {
+            frame.abandon(e.status(), String.valueOf(e.getMessage()));
         } catch (StoreFailedException e) {
             frame.abandon(RpcStatus.FAILED, "the store of this node has failed");
         } catch (InvariantViolation e) {

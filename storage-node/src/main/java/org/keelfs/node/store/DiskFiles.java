@@ -11,6 +11,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.OpenFiles;
 
 /** A directory of the local file system. */
 public final class DiskFiles implements StoreFiles {
@@ -31,7 +32,7 @@ public final class DiskFiles implements StoreFiles {
 
     @Override
     public List<String> list() throws IOException {
-        try (var entries = Files.list(directory)) {
+        try (var entries = OpenFiles.patiently(() -> Files.list(directory))) {
             return entries.filter(Files::isRegularFile)
                     .map(p -> String.valueOf(p.getFileName()))
                     .toList();
@@ -72,7 +73,8 @@ public final class DiskFiles implements StoreFiles {
     @Override
     public void forceDirectory() throws IOException {
         // On Linux, forcing a directory that was opened for reading is fsync(2) of the directory.
-        try (var channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+        try (var channel =
+                OpenFiles.patiently(() -> FileChannel.open(directory, StandardOpenOption.READ))) {
             channel.force(true);
         }
     }

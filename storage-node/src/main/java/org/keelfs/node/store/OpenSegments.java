@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.OpenFiles;
+import org.keelfs.base.ThrottledLog;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,8 +25,9 @@ final class OpenSegments {
      * 4096 open files, sockets included. Reading from another segment costs one open(2) and
      * close(2) more: microseconds, beside its read of the disk.
      */
-    static final int OPEN_MAX = 1024;
+    static final int OPEN_MAX = Math.min(1024, OpenFiles.MAX / 4);
 
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final StoreFiles files;
     private final int openMax;
 
@@ -56,11 +59,6 @@ final class OpenSegments {
         }
     }
 
-    @FunctionalInterface
-    private interface Opening {
-        StoreFile open() throws IOException;
-    }
-
     /**
      * @param openMax files to keep open while they are not used
      */
@@ -72,7 +70,8 @@ final class OpenSegments {
     /** Creates the file of a new segment. */
     Open create(int number) throws IOException {
         String name = Segment.name(number);
-        return enter(number, openOrCloseIdle(name, () -> files.open(name)));
+        return enter(
+                number, OpenFiles.patiently(() -> openOrCloseIdle(name, () -> files.open(name))));
     }
 
     /** Opens the file of a segment for reading. The caller holds the segment. */
@@ -94,13 +93,15 @@ final class OpenSegments {
     }
 
     /** Opens a file. At the system's limit of open files it first closes unused ones. */
-    private StoreFile openOrCloseIdle(String name, Opening opening) throws IOException {
+    private StoreFile openOrCloseIdle(String name, OpenFiles.Opener<StoreFile> opening)
+            throws IOException {
         try {
             return opening.open();
         } catch (NoSuchFileException e) {
             throw e;
         } catch (IOException e) {
-            LOG.warn("{} cannot be opened: {}; other files are closed for it", name, e.toString());
+            limited.say(
+                    "open", name + " cannot be opened: " + e + "; other files are closed for it");
             closeIdle(0);
         }
         try {

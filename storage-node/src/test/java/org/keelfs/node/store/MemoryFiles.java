@@ -61,6 +61,9 @@ final class MemoryFiles implements StoreFiles {
     /** Handles that may be open at once. */
     int openMax = Integer.MAX_VALUE;
 
+    /** The next attempts to open a file that find no descriptor. */
+    int refusals;
+
     /** Handles that are open. */
     private int open;
 
@@ -150,7 +153,7 @@ final class MemoryFiles implements StoreFiles {
     }
 
     private synchronized void takeHandle(String name) throws IOException {
-        if (open >= openMax) {
+        if (open >= openMax || refusals-- > 0) {
             throw new FileSystemException(name, null, "Too many open files");
         }
         open++;

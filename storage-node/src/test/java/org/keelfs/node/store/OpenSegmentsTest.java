@@ -127,4 +127,17 @@ class OpenSegmentsTest {
             assertThrows(NoSuchFileException.class, () -> header(gone));
         }
     }
+
+    @Test
+    void theLogWaitsForADescriptorInsteadOfFailing() throws Exception {
+        try (var log = new TestLog(files)) {
+            fill(log);
+            int segments = log.log.segments().size();
+            files.refusals = 6;
+            for (int number = 1_000; log.log.segments().size() < segments + 2; number++) {
+                log.commit.awaitDurable(log.append(number));
+            }
+            assertTrue(files.refusals <= 0);
+        }
+    }
 }
