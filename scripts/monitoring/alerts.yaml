@@ -7,6 +7,10 @@ groups:
         expr: up{job="keelfs"} == 0
         for: 1m
         annotations: { summary: "The metadata server {{ $labels.instance }} does not answer" }
+      - alert: KeelfsNotHealthy
+        expr: keelfs_cluster_problems > 0
+        for: 10m
+        annotations: { summary: "The cluster has {{ $value }} problems: keelfs status" }
       - alert: KeelfsNodeDown
         expr: keelfs_node_up == 0
         for: 1m

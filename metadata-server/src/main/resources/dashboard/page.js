@@ -86,7 +86,7 @@ function showFigures(view) {
   }
 }
 
-const STATES = { up: 'good', silent: 'bad', 'healing-away': 'bad', draining: 'warn', maintenance: 'warn' };
+const STATES = { up: 'good', silent: 'bad', unreachable: 'bad', 'healing-away': 'bad', draining: 'warn', maintenance: 'warn' };
 
 function showNodes(cluster) {
   const healing = cluster.healing;

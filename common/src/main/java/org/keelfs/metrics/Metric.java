@@ -41,9 +41,12 @@ public enum Metric {
             "keelfs_cluster_chunks_short",
             "Chunks with fewer replicas than they should have, by replicas left",
             "left"),
+    CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems that keelfs status names; 0: healthy"),
     CLUSTER_HEALING("keelfs_cluster_healing_chunks", "Chunks on their way to another node"),
     CLUSTER_SPACE(
-            "keelfs_cluster_space_bytes", "Space of all storage nodes: total and free", "kind"),
+            "keelfs_cluster_space_bytes",
+            "Space of all storage nodes that chunks can take: total and free",
+            "kind"),
     NODE_UP("keelfs_node_up", "1: the storage node sends heartbeats", "node"),
     NODE_SPACE("keelfs_node_space_bytes", "Space of a node's disk: total and free", "node", "kind"),
     NODE_TRAFFIC("keelfs_node_traffic_bytes_per_second", "Bytes sent and received", "node"),

@@ -74,12 +74,7 @@ public record ClusterHealth(StatusReply status) {
         }
         if (status.getShortChunksCount() == 0) {
             return "%s may have missed writes to some of the %,d chunks, %s"
-                    .formatted(
-                            String.join(", ", catchingUp()),
-                            status.getChunks(),
-                            status.getHealingPaused()
-                                    ? "and healing is paused"
-                                    : "and the replicas are being compared");
+                    .formatted(String.join(", ", catchingUp()), status.getChunks(), comparison());
         }
         var missing = new StringJoiner(", ");
         for (ShortChunks each : status.getShortChunksList()) {
@@ -92,6 +87,17 @@ public record ClusterHealth(StatusReply status) {
                                     each.getOf()));
         }
         return missing + ", " + healing();
+    }
+
+    private String comparison() {
+        if (status.getHealingPaused()) {
+            return "and healing is paused";
+        }
+        long left = status.getNodesList().stream().mapToLong(NodeStatus::getUnrepairedChunks).sum();
+        return left == 0
+                ? "and the replicas are being compared"
+                : "and %,d replicas could not be compared or repaired: run keelfs fsck"
+                        .formatted(left);
     }
 
     /** The progress of healing, or the reason why it stands still. */
@@ -146,6 +152,9 @@ public record ClusterHealth(StatusReply status) {
         if (!isReplicated()) {
             all.add(new Concern("replicas", replicas(), Duration.ofMinutes(10)));
         }
+        if (!status.getUnwritable().isEmpty()) {
+            all.add(new Concern("unwritable", status.getUnwritable(), Duration.ofMinutes(1)));
+        }
         if (!status.getHealingNeeds().isEmpty() && status.getShortChunksCount() == 0) {
             String text = "chunks cannot move: " + status.getHealingNeeds();
             all.add(new Concern("stuck", text, Duration.ofMinutes(10)));
@@ -185,6 +194,7 @@ public record ClusterHealth(StatusReply status) {
                                     drainedAndOff ? "remove it" : "replace its disk");
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         }
+        addPort(all, name, node);
         if (node.getDiskFailing()) {
             String text =
                     "%s has a bad disk, which returned %,d errors: replace it when the node is empty"
@@ -213,6 +223,23 @@ public record ClusterHealth(StatusReply status) {
         addCertificate(all, name, node.getCertificateUntilMs());
     }
 
+    private static void addPort(List<Concern> all, String name, NodeStatus node) {
+        int mounts = node.getAlive() ? node.getCutOffMounts() : 0;
+        if (!node.getUnreachable() && mounts == 0) {
+            return;
+        }
+        String mount = node.getCutOffMount().isEmpty() ? "a mount" : node.getCutOffMount();
+        String from = mounts > 1 ? "%s and %d more".formatted(mount, mounts - 1) : mount;
+        String text =
+                "%s cannot be reached at %s:%d from %s: check the firewall and the address"
+                        .formatted(
+                                name,
+                                node.getHost(),
+                                node.getPort(),
+                                node.getUnreachable() ? "the metadata server" : from);
+        all.add(new Concern("port:" + node.getNode(), text, Duration.ofMinutes(1)));
+    }
+
     /** The median of the other nodes' p99. */
     private long usualSyncUs(NodeStatus but) {
         long[] others =
@@ -226,8 +253,8 @@ public record ClusterHealth(StatusReply status) {
     }
 
     private void addSpace(List<Concern> all) {
-        long total = status.getNodesList().stream().mapToLong(NodeStatus::getTotalBytes).sum();
-        long free = status.getNodesList().stream().mapToLong(NodeStatus::getFreeBytes).sum();
+        long free = status.getFreeBytes();
+        long total = status.getUsedBytes() + free;
         if (free * 100 < total * 20) {
             String text = "less than 20 % of all space is free: add nodes or delete files";
             all.add(new Concern("space:80", text, Duration.ZERO));
@@ -273,6 +300,7 @@ public record ClusterHealth(StatusReply status) {
     public static String state(NodeStatus node) {
         return switch (node.getState()) {
             case UP -> "up";
+            case UNREACHABLE -> "unreachable";
             case SILENT -> "silent " + Units.time(Duration.ofMillis(node.getSilentMs()));
             case HEALING_AWAY -> "lost " + Units.time(Duration.ofMillis(node.getSilentMs()));
             case DRAINING -> node.getAlive() ? "draining" : "draining, silent";

@@ -50,7 +50,7 @@ public record ClusterReport(
             String needs) {}
 
     /**
-     * @param state up, silent, healing-away, draining or maintenance
+     * @param state up, unreachable, silent, healing-away, draining or maintenance
      * @param bytesPerSecond sent and received between its last two heartbeats
      * @param diskErrors reads that failed since the start of the node
      * @param damagedSectors that wait for their repair

@@ -116,6 +116,12 @@ public final class MessageLimits {
     /** Volumes that one certificate of a client names. */
     public static final int CLIENT_VOLUMES_MAX = 16;
 
+    /** Missed writes that a mount reports with each renewal; 16 bytes each. */
+    public static final int REPORTED_MISSES_MAX = 1_024;
+
+    /** Unreachable nodes that a mount reports with each renewal. */
+    public static final int REPORTED_NODES_MAX = 64;
+
     /** Waits that a mount reports with each renewal. */
     public static final int REPORTED_WAITS_MAX = 4;
 

@@ -123,11 +123,11 @@ final class ClusterHealthTest {
     @Test
     void alarmsBeforeEverythingIsFull() {
         var node = NodeStatus.newBuilder().setNode(1).setName("n").setTotalBytes(1_000);
-        status.addNodes(node.setFreeBytes(200));
+        status.addNodes(node.setFreeBytes(200)).setUsedBytes(800).setFreeBytes(200);
         assertEquals(List.of(), health().attention());
-        status.setNodes(0, node.setFreeBytes(190));
+        status.setNodes(0, node.setFreeBytes(190)).setUsedBytes(810).setFreeBytes(190);
         assertEquals(1, health().attention().size());
-        status.setNodes(0, node.setFreeBytes(90));
+        status.setNodes(0, node.setFreeBytes(90)).setUsedBytes(910).setFreeBytes(90);
         assertEquals(
                 List.of("full:1", "space:80", "space:90"),
                 health().concerns().stream().map(Concern::key).toList());

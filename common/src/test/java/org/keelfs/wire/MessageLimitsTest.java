@@ -55,6 +55,8 @@ class MessageLimitsTest {
                     Map.entry("StatusReply.nodes", MessageLimits.NODES_MAX),
                     Map.entry("VolumeReply.volumes", MessageLimits.VOLUMES_MAX),
                     Map.entry("MountReport.waits", MessageLimits.REPORTED_WAITS_MAX),
+                    Map.entry("MountReport.missed", MessageLimits.REPORTED_MISSES_MAX),
+                    Map.entry("MountReport.unreachable_nodes", MessageLimits.REPORTED_NODES_MAX),
                     Map.entry("LatenciesValue.counts", Latencies.BUCKETS),
                     Map.entry("ExplainReply.blockers", MessageLimits.BLOCKERS_MAX),
                     Map.entry("HeartbeatRequest.dropped", MessageLimits.TOLD_CHUNKS_MAX),

@@ -31,11 +31,24 @@ final class NodeCommand {
     static final class Target {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Parameters(paramLabel = "NODE", description = "Its name, or its number in `status`.")
+        @Parameters(index = "0", arity = "0..1", paramLabel = "NODE", description = "Its name.")
         String node = "";
 
+        @Option(
+                names = "--id",
+                paramLabel = "N",
+                description = "Its ID in `status`, instead of the name.")
+        int id;
+
+        private void check() {
+            if (id < 0 || node.isEmpty() == (id == 0)) {
+                throw new CliException(ExitCode.USAGE, "give either the name of a node or --id N");
+            }
+        }
+
         private ChangeNodeRequest.Builder change(NodeDuty duty) {
-            return ChangeNodeRequest.newBuilder().setNode(node).setDuty(duty);
+            check();
+            return ChangeNodeRequest.newBuilder().setNode(node).setId(id).setDuty(duty);
         }
     }
 
@@ -81,7 +94,8 @@ final class NodeCommand {
             name = "drain",
             description = {
                 "Moves all chunks of a storage node to other nodes, and waits for that.",
-                "The node serves meanwhile. It may be interrupted and run again."
+                "The node serves meanwhile. It may be interrupted and run again.",
+                "Refused if no other node can take the chunks."
             })
     static final class Drain implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -108,13 +122,22 @@ final class NodeCommand {
     static final class Replace implements Callable<Integer> {
         @Mixin Target target = new Target();
 
-        @Parameters(paramLabel = "BY", description = "The new node: its name or number.")
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "BY",
+                description = "The name of the new node.")
         String replacement = "";
 
         @Override
         public Integer call() throws Exception {
+            if (target.id != 0 && replacement.isEmpty()) { // The only name is that of the new node.
+                replacement = target.node;
+                target.node = "";
+            }
             if (replacement.isEmpty()) { // The server would only empty the old node.
-                throw new CliException(ExitCode.USAGE, "the name of the new node is empty");
+                throw new CliException(
+                        ExitCode.USAGE, "the name of the new node is missing or empty");
             }
             var request = target.change(NodeDuty.DRAINED).setReplacement(replacement);
             return say(name(empty(target, request)) + " is empty: `node remove` forgets it");
@@ -150,7 +173,7 @@ final class NodeCommand {
                 TimeUnit.MILLISECONDS.sleep(LOOK_MS);
                 // Only ask for progress. To repeat the order would undo a `drain --stop` of another
                 // administrator.
-                reply = server.changeNode(request.setWaits(true).build());
+                reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());
             }
             line.end(TerminalLine.bar(total, total) + " " + name(reply) + ": no chunk left");
             return reply;
@@ -161,7 +184,8 @@ final class NodeCommand {
             name = "maintenance",
             description = {
                 "Announces that a storage node is switched off for a while.",
-                "Its chunks stay there, and no other node gets them before that time is over."
+                "Its chunks stay there, and no other node gets them before that time is over.",
+                "Refused while some would lose their majority."
             })
     static final class Maintenance implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -177,13 +201,19 @@ final class NodeCommand {
         @Option(names = "--stop", description = "The maintenance is over.")
         boolean stop;
 
+        @Option(names = "--force", description = "Also if chunks cannot be used meanwhile.")
+        boolean force;
+
         @Override
         public Integer call() throws Exception {
             if (stop) {
                 var reply = change(target, target.change(NodeDuty.SERVES));
                 return say(name(reply) + " serves as usual");
             }
-            var request = target.change(NodeDuty.MAINTAINED).setMaintenanceMs(time.toMillis());
+            var request =
+                    target.change(NodeDuty.MAINTAINED)
+                            .setMaintenanceMs(time.toMillis())
+                            .setForce(force);
             var reply = change(target, request);
             return say(
                     "%s may be away for %s; its %,d chunks stay there"
@@ -212,7 +242,8 @@ final class NodeCommand {
             name = "remove",
             description = {
                 "Removes a storage node whose store will never come back.",
-                "Its chunks get other nodes. Refused while some would lose their majority."
+                "Its chunks get other nodes. Refused while some would lose their majority,",
+                "or if too few nodes would be left for new files."
             })
     static final class Remove implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -222,7 +253,12 @@ final class NodeCommand {
 
         @Override
         public Integer call() throws Exception {
-            var request = RemoveNodeRequest.newBuilder().setNode(target.node).setForce(force);
+            target.check();
+            var request =
+                    RemoveNodeRequest.newBuilder()
+                            .setNode(target.node)
+                            .setId(target.id)
+                            .setForce(force);
             try (var server = target.admin.connect()) {
                 var removed = server.removeNode(request.build());
                 return say(

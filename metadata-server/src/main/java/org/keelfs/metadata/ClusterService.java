@@ -211,26 +211,16 @@ final class ClusterService {
                                 executor));
     }
 
-    /**
-     * Free space for a user of the volume: the space of the nodes divided by the number of
-     * replicas.
-     */
+    /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
     void statfs(RpcRequest rpc, int volume) {
-        long total = 0;
-        long free = 0;
-        for (NodeTable.Node node : nodes.all()) {
-            if (!node.row().gone()) {
-                total += node.report().totalBytes();
-                free += node.report().freeBytes();
-            }
-        }
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
+        long free = nodes.placeableBytes(replicas, clock.nanoTime());
         long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
         rpc.reply(
                 StatfsReply.newBuilder()
-                        .setTotalBytes(total / replicas)
-                        .setFreeBytes(free / replicas)
+                        .setTotalBytes(nodes.usedBytes() / replicas + free)
+                        .setFreeBytes(free)
                         .setInodes(inodes + INODES_FREE)
                         .setInodesFree(INODES_FREE)
                         .build());

@@ -1,9 +1,14 @@
 package org.keelfs.metadata;
 
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.heal.NodeReport;
 import org.keelfs.metadata.heal.NodeTable;
@@ -102,6 +107,8 @@ final class ClusterStatus {
                 .filter(node -> !node.row().gone())
                 .map(node -> node(node, now, leaving))
                 .forEach(reply::addNodes);
+        addCutOffMounts(reply, withMounts);
+        addSpace(reply, withMounts, now);
         if (!withMounts) {
             return reply.build();
         }
@@ -120,6 +127,47 @@ final class ClusterStatus {
         return reply.build();
     }
 
+    /** A mount without a connection may be dead, so its last report does not count. */
+    private void addCutOffMounts(StatusReply.Builder reply, boolean withNames) {
+        Map<Integer, NodeStatus.Builder> byNumber = new HashMap<>();
+        reply.getNodesBuilderList().forEach(node -> byNumber.put(node.getNode(), node));
+        for (Session session : sessions.all()) {
+            for (int number : session.activity().unreachableNodes()) {
+                NodeStatus.Builder node = byNumber.get(number);
+                if (node != null && session.peer() != null) {
+                    node.setCutOffMounts(node.getCutOffMounts() + 1)
+                            .setCutOffMount(
+                                    withNames ? "%.80s".formatted(session.activity().place()) : "");
+                }
+            }
+        }
+    }
+
+    /**
+     * Tries to place a chunk for each number of replicas. The free space is that of the volume with
+     * the most replicas. A volume with too few nodes is another problem than a full disk, so it
+     * does not count for the space.
+     */
+    private void addSpace(StatusReply.Builder reply, boolean withNames, long nowNs) {
+        var volumes = new TreeMap<Integer, String>();
+        log.read(tables -> tables.volumes())
+                .forEach(row -> volumes.putIfAbsent(row.replicas(), row.name()));
+        long free = reply.getNodesList().stream().mapToLong(NodeStatus::getFreeBytes).sum();
+        for (var volume : volumes.entrySet()) {
+            int replicas = volume.getKey();
+            try {
+                var _ = nodes.choose(replicas, 0, nowNs);
+                free = replicas * nodes.placeableBytes(replicas, nowNs);
+            } catch (FsException e) {
+                free = e.errno() == Errno.ENOSPC ? 0 : free;
+                String name = withNames ? "volume " + volume.getValue() : "a volume";
+                reply.setUnwritable(
+                        "no new file can be written in %s: %s".formatted(name, e.getMessage()));
+            }
+        }
+        reply.setUsedBytes(nodes.usedBytes()).setFreeBytes(free);
+    }
+
     private NodeState state(NodeRow row, long nowNs, Set<NodeId> leaving) {
         if (row.draining()) {
             return NodeState.DRAINING;
@@ -128,7 +176,7 @@ final class ClusterStatus {
             return NodeState.MAINTENANCE;
         }
         if (nodes.isAlive(row.id(), nowNs)) {
-            return NodeState.UP;
+            return nodes.answers(row.id(), nowNs) ? NodeState.UP : NodeState.UNREACHABLE;
         }
         return leaving.contains(row.id()) ? NodeState.HEALING_AWAY : NodeState.SILENT;
     }
@@ -145,7 +193,12 @@ final class ClusterStatus {
                 .setDiskErrors(report.diskErrors())
                 .setDiskFailing(report.diskFailing())
                 // A node that has just ended misses writes from now on.
-                .setCatchingUp(node.mayBeBehind() || (alive && !node.isConnected()))
+                .setCatchingUp(
+                        nodes.answers(row.id(), nowNs)
+                                ? node.mayBeBehind()
+                                : nodes.isHeard(row.id(), nowNs))
+                .setUnrepairedChunks(node.unrepairedChunks())
+                .setUnreachable(alive && node.isUnreachable())
                 .setNode(row.id().value())
                 .setName(row.name())
                 .setHost(row.host())

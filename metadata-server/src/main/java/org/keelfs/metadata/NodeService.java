@@ -1,6 +1,5 @@
 package org.keelfs.metadata;
 
-import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -8,7 +7,6 @@ import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Errno;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.gc.Garbage;
@@ -16,7 +14,6 @@ import org.keelfs.metadata.heal.NodeAdmission;
 import org.keelfs.metadata.heal.NodeReport;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.heal.PutNodeCommand;
-import org.keelfs.metadata.heal.ReplicaCensus;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.repair.Healer;
@@ -36,8 +33,6 @@ import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
-import org.keelfs.wire.proto.MetadataProto.NodeDuty;
-import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
@@ -56,7 +51,7 @@ final class NodeService {
     private final Executor executor;
     private final Clock clock;
     private final NodeTable nodes;
-    private final ReplicaCensus census;
+    private final NodeOrders orders;
     private final Garbage garbage;
     private final Epochs epochs;
     private final CapabilityKeys keys;
@@ -69,7 +64,7 @@ final class NodeService {
             Executor executor,
             Clock clock,
             NodeTable nodes,
-            ReplicaCensus census,
+            NodeOrders orders,
             Garbage garbage,
             Epochs epochs,
             CapabilityKeys keys,
@@ -80,7 +75,7 @@ final class NodeService {
         this.executor = executor;
         this.clock = clock;
         this.nodes = nodes;
-        this.census = census;
+        this.orders = orders;
         this.garbage = garbage;
         this.epochs = epochs;
         this.keys = keys;
@@ -106,11 +101,11 @@ final class NodeService {
             }
             case REMOVE_NODE -> {
                 var request = rpc.decode(RemoveNodeRequest.parser());
-                yield () -> remove(rpc, request);
+                yield () -> orders.remove(rpc, request);
             }
             case CHANGE_NODE -> {
                 var request = rpc.decode(ChangeNodeRequest.parser());
-                yield () -> change(rpc, request);
+                yield () -> orders.change(rpc, request);
             }
             default -> throw new RpcException(RpcStatus.REFUSED, "not about nodes");
         };
@@ -302,144 +297,5 @@ final class NodeService {
                 garbage.onReport(id, request.getChunksList())
                         .thenApply(
                                 drops -> ChunkReportReply.newBuilder().addAllDrops(drops).build()));
-    }
-
-    /** Only an administrator removes a node's row, when its store will not come back. */
-    private void remove(RpcRequest rpc, RemoveNodeRequest request) {
-        NodeId id = named(rpc, request.getNode());
-        if (id != null) {
-            census.afterNextCount(() -> remove(rpc, id, request.getForce()));
-        }
-    }
-
-    /** Drains a node, announces its maintenance, or ends both. Answers how many chunks it has. */
-    private void change(RpcRequest rpc, ChangeNodeRequest request) {
-        NodeId id = named(rpc, request.getNode());
-        NodeTable.Node node = id == null ? null : nodes.node(id);
-        if (id == null || node == null) {
-            return;
-        }
-        NodeRow before = node.row();
-        NodeRow row = ordered(rpc, request, before);
-        if (row == null) {
-            return;
-        }
-        CompletableFuture<NodeRow> recorded = CompletableFuture.completedFuture(row);
-        if (!row.equals(before)) {
-            LOG.info("{} ('{}') {}", id, row.name(), duty(row));
-            // Record it now: the row may change before the count has ended.
-            nodes.update(row);
-            recorded = record(row);
-        }
-        CompletableFuture<NodeRow> durable = recorded;
-        census.afterNextCount(
-                () -> {
-                    NodeReply reply =
-                            about(before, census.lossOf(id).held())
-                                    .setMessage(healer.needs())
-                                    .build();
-                    CallAnswers.send(rpc, durable.thenApply(_ -> reply));
-                });
-    }
-
-    /** The node's row after this order, or null when the call is answered with an error. */
-    private @Nullable NodeRow ordered(RpcRequest rpc, ChangeNodeRequest request, NodeRow before) {
-        if (request.getWaits()) {
-            if (!before.draining()) {
-                rpc.reply(refused(Errno.ECANCELED, before.name() + " is not drained any more"));
-                return null;
-            }
-            return before;
-        }
-        if (request.getDuty() == NodeDuty.MAINTAINED) {
-            long nowMs = clock.wallNs() / 1_000_000;
-            return before.maintainedUntil(nowMs + request.getMaintenanceMs());
-        }
-        if (request.getDuty() != NodeDuty.DRAINED) {
-            return before.serving();
-        }
-        if (request.getReplacement().isEmpty()) {
-            return before.drainedTo(0);
-        }
-        NodeId by = named(rpc, request.getReplacement());
-        if (before.id().equals(by)) {
-            rpc.reply(refused(Errno.EINVAL, before.name() + " cannot replace itself"));
-            return null;
-        }
-        return by == null ? null : before.drainedTo(by.value());
-    }
-
-    private static String duty(NodeRow row) {
-        if (row.draining()) {
-            return "is being drained";
-        }
-        return row.maintainedUntilMs() > 0
-                ? "is under maintenance until " + Instant.ofEpochMilli(row.maintainedUntilMs())
-                : "serves as usual";
-    }
-
-    private static NodeReply.Builder about(NodeRow row, long chunks) {
-        return NodeReply.newBuilder()
-                .setNode(row.id().value())
-                .setName(row.name())
-                .setChunks(chunks);
-    }
-
-    /** The node with this name or number. Without one, or with several, the call is answered. */
-    private @Nullable NodeId named(RpcRequest rpc, String name) {
-        List<NodeRow> named =
-                nodes.all().stream()
-                        .map(NodeTable.Node::row)
-                        .filter(row -> !row.gone() && isNamed(row, name))
-                        .toList();
-        if (named.size() == 1) {
-            return named.getFirst().id();
-        }
-        rpc.reply(
-                named.isEmpty()
-                        ? refused(Errno.ENOENT, "there is no node " + name)
-                        : refused(
-                                Errno.EINVAL,
-                                "%s has several stores, give one of the numbers %s"
-                                        .formatted(
-                                                name,
-                                                named.stream()
-                                                        .map(row -> row.id().value())
-                                                        .toList())));
-        return null;
-    }
-
-    private static boolean isNamed(NodeRow row, String node) {
-        return row.name().equals(node) || Integer.toString(row.id().value()).equals(node);
-    }
-
-    private void remove(RpcRequest rpc, NodeId id, boolean force) {
-        NodeTable.Node node = nodes.node(id);
-        if (node == null || rpc.isCancelled()) {
-            return;
-        }
-        var loss = census.lossOf(id);
-        if (loss.withoutMajority() > 0 && !force) {
-            rpc.reply(
-                    refused(
-                            Errno.EBUSY,
-                            ("without node %d, %,d of its %,d chunks could not be used, and %,d have no"
-                                            + " other replica, as far as nodes answer; --force removes"
-                                            + " it nevertheless")
-                                    .formatted(
-                                            id.value(),
-                                            loss.withoutMajority(),
-                                            loss.held(),
-                                            loss.lost())));
-            return;
-        }
-        NodeRow row = node.row().removed();
-        nodes.update(row);
-        LOG.warn("{} ('{}') is removed; {} chunks were there", id, row.name(), loss.held());
-        CallAnswers.send(rpc, record(row).thenApply(_ -> about(row, loss.held()).build()));
-    }
-
-    private static NodeReply refused(Errno errno, String message) {
-        return NodeReply.newBuilder().setErrno(errno.number()).setMessage(message).build();
     }
 }

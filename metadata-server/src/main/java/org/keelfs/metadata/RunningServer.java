@@ -36,6 +36,7 @@ import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.heal.NodeLinks;
+import org.keelfs.metadata.heal.NodeProbes;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.heal.ReplicaCensus;
 import org.keelfs.metadata.join.CertificateService;
@@ -183,11 +184,7 @@ public final class RunningServer implements AutoCloseable {
         Executor executor = base.executor();
         var epochs = ReserveEpochsCommand.epochsOf(log);
         long incarnation = epochs.first();
-        var nodes =
-                new NodeTable(
-                        log.read(tables -> tables.nodes()),
-                        TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs()),
-                        clock.nanoTime());
+        NodeTable nodes = nodeTable(log);
         var census = new ReplicaCensus(log, nodes, clock);
         var sessions = new Sessions(config.sessionsMax());
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
@@ -210,7 +207,9 @@ public final class RunningServer implements AutoCloseable {
         startTicks(base, timer, leases::tick, locks::tick);
         Fsck fsck = fsck(base, nodes, links, issuer, leases, healer, garbage);
         startTicks(base, timer, layouts::tick, removals::tick, census::tick);
-        startTicks(base, timer, healer::tick, fsck::tick);
+        var probes = new NodeProbes(executor, clock, nodes, links);
+        var orders = new NodeOrders(log, executor, clock, nodes, census, probes, healer);
+        startTicks(base, timer, healer::tick, fsck::tick, probes::tick);
         startWatchdog(base.serial(), timer);
         register(table, leases, submits);
         return new MetadataService(
@@ -228,6 +227,7 @@ public final class RunningServer implements AutoCloseable {
                         ends,
                         leases,
                         layouts,
+                        nodes,
                         issuer,
                         incarnation),
                 new ReadService(log, leases, neighbours),
@@ -242,10 +242,17 @@ public final class RunningServer implements AutoCloseable {
                         new Blockers(table, lockTable, neighbours, sessions, clock),
                         sessions,
                         healingRate()),
-                nodeService(base, epochs, nodes, census, garbage, issuer, healer),
+                nodeService(base, epochs, nodes, orders, garbage, issuer, healer),
                 fsck,
                 certificates(base, sessions, leases),
                 incarnation);
+    }
+
+    private NodeTable nodeTable(LocalLog log) {
+        return new NodeTable(
+                log.read(tables -> tables.nodes()),
+                TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs()),
+                Clock.SYSTEM.nanoTime());
     }
 
     private NodeLinks links(NodeTable nodes) {
@@ -318,7 +325,7 @@ public final class RunningServer implements AutoCloseable {
             Base base,
             Epochs epochs,
             NodeTable nodes,
-            ReplicaCensus census,
+            NodeOrders orders,
             Garbage garbage,
             CapabilityIssuer issuer,
             Healer healer) {
@@ -327,7 +334,7 @@ public final class RunningServer implements AutoCloseable {
                 base.executor(),
                 Clock.SYSTEM,
                 nodes,
-                census,
+                orders,
                 garbage,
                 epochs,
                 base.keys(),

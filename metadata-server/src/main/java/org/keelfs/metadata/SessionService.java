@@ -14,6 +14,7 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
@@ -22,7 +23,9 @@ import org.keelfs.metadata.session.EndSessionCommand;
 import org.keelfs.metadata.session.OpenSessionCommand;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcMethod;
@@ -31,6 +34,8 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.MissedWrite;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -67,6 +72,7 @@ final class SessionService {
     private final SessionEnds ends;
     private final LeaseDriver leases;
     private final Layouts layouts;
+    private final NodeTable nodes;
     private final CapabilityIssuer issuer;
     private final long incarnation;
 
@@ -78,6 +84,7 @@ final class SessionService {
             SessionEnds ends,
             LeaseDriver leases,
             Layouts layouts,
+            NodeTable nodes,
             CapabilityIssuer issuer,
             long incarnation) {
         this.log = log;
@@ -87,6 +94,7 @@ final class SessionService {
         this.ends = ends;
         this.leases = leases;
         this.layouts = layouts;
+        this.nodes = nodes;
         this.issuer = issuer;
         this.incarnation = incarnation;
     }
@@ -260,6 +268,7 @@ final class SessionService {
 
     void renew(RpcRequest rpc, Session session, RenewRequest request) {
         if (request.hasReport()) {
+            noteMissedWrites(request.getReport());
             session.activity()
                     .onReport(request.getReport(), System.nanoTime(), issuer.serverTimeMs());
         }
@@ -276,7 +285,15 @@ final class SessionService {
                         .build());
     }
 
+    private void noteMissedWrites(MountReport report) {
+        long nowNs = System.nanoTime();
+        for (MissedWrite missed : report.getMissedList()) {
+            nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
+        }
+    }
+
     void close(RpcRequest rpc, CloseSessionRequest request) {
+        noteMissedWrites(request.getReport());
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,

@@ -71,7 +71,7 @@ class LostFileTest {
             var other = server.mount("b");
             writeAndDie(server, other);
             var admin = server.connect("admin", Role.ADMIN);
-            for (String node : List.of("1", "2")) {
+            for (String node : List.of("node1", "node2")) {
                 var remove = RemoveNodeRequest.newBuilder().setNode(node).setForce(true).build();
                 var removed =
                         TestServer.call(admin, RpcMethod.REMOVE_NODE, remove, NodeReply.parser());

@@ -287,7 +287,8 @@ class MetadataServerTest {
         int third = replicas.get(2).getNode();
         int spare = 10 - first - second - third;
         assertEquals(0, remove(spare, false).getChunks());
-        assertEquals(1, remove(first, false).getChunks(), "the others are a majority");
+        assertTrue(remove(first, false).getMessage().contains("add a node first"));
+        assertEquals(1, remove(first, true).getChunks());
         assertEquals(Errno.ENOENT.number(), remove(first, false).getErrno());
         var needed = remove(second, false);
         assertEquals(Errno.EBUSY.number(), needed.getErrno());
@@ -306,9 +307,9 @@ class MetadataServerTest {
     void anAdministratorsOrdersOutliveTheServer() throws Exception {
         server.registerNodes(2);
         var drained = ChangeNodeRequest.newBuilder().setNode("node1").setDuty(NodeDuty.DRAINED);
-        assertEquals(0, change(drained.setReplacement("2")).getErrno());
+        assertEquals(0, change(drained.setReplacement("node2")).getErrno());
         assertEquals(Errno.ENOENT.number(), change(drained.setReplacement("9")).getErrno());
-        var away = ChangeNodeRequest.newBuilder().setNode("2").setDuty(NodeDuty.MAINTAINED);
+        var away = ChangeNodeRequest.newBuilder().setId(2).setDuty(NodeDuty.MAINTAINED);
         assertEquals(0, change(away.setMaintenanceMs(3_600_000)).getErrno());
         heal(HealRequest.newBuilder().setBytesPerSecond(7 << 20));
         heal(HealRequest.newBuilder().setPause(true));
@@ -338,8 +339,8 @@ class MetadataServerTest {
     void whoWaitsForADrainedNodeDoesNotDrainItAgain() throws Exception {
         server.registerNodes(2);
         var drained = ChangeNodeRequest.newBuilder().setNode("node1").setDuty(NodeDuty.DRAINED);
-        assertEquals(Errno.EINVAL.number(), change(drained.setReplacement("1")).getErrno());
-        assertEquals(0, change(drained.setReplacement("2")).getErrno());
+        assertEquals(Errno.EINVAL.number(), change(drained.setReplacement("node1")).getErrno());
+        assertEquals(0, change(drained.setReplacement("node2")).getErrno());
         assertEquals(0, change(drained.setWaits(true)).getErrno());
         assertEquals(0, change(ChangeNodeRequest.newBuilder().setNode("node1")).getErrno());
         assertEquals(Errno.ECANCELED.number(), change(drained).getErrno());
@@ -379,7 +380,7 @@ class MetadataServerTest {
         return TestServer.call(
                 server.connect("admin", Role.ADMIN),
                 RpcMethod.REMOVE_NODE,
-                RemoveNodeRequest.newBuilder().setNode("" + node).setForce(force).build(),
+                RemoveNodeRequest.newBuilder().setId(node).setForce(force).build(),
                 NodeReply.parser());
     }
 

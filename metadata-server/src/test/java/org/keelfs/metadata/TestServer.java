@@ -126,10 +126,12 @@ final class TestServer implements AutoCloseable {
     /** A storage node that says it is there. */
     RegisterNodeReply registerNode(String name, int identity, long start, boolean damaged)
             throws IOException {
+        var node = new IdleNode(authority.issue(name, Role.NODE, List.of()));
+        opened.add(node);
         return call(
                 connect(name, Role.NODE),
                 RpcMethod.REGISTER_NODE,
-                registration(name, identity, start, damaged).build(),
+                registration(name, identity, start, damaged).setPort(node.port()).build(),
                 RegisterNodeReply.parser());
     }
 
@@ -190,6 +192,10 @@ final class TestServer implements AutoCloseable {
 
         private void promise(RpcRequest request) {
             var batch = request.decode(SectorBatchRequest.parser());
+            if (batch.getOpsCount() == 0) {
+                request.reply(SectorBatchReply.getDefaultInstance());
+                return;
+            }
             var verdict =
                     verifier.verify(
                             batch.getCapabilities(0),

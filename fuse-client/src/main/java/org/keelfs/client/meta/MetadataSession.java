@@ -494,6 +494,7 @@ public final class MetadataSession implements AutoCloseable {
             RenewReply reply = Answers.decoded(raw, RenewReply.parser());
             extend(askedNs, s.leaseTermMs);
             noteServerTime(reply.getServerTimeMs());
+            listener.onReported(request.getReport());
             s.newestIncarnation = reply.getServerIncarnation();
             s.commands.onForced(reply.getServerIncarnation(), reply.getForcedPosition());
             if (s.isBehind() && s.recovering.compareAndSet(false, true)) {
@@ -576,13 +577,10 @@ public final class MetadataSession implements AutoCloseable {
             return;
         }
         try {
-            Answers.await(
-                            rpc.call(
-                                    RpcMethod.CLOSE_SESSION,
-                                    CloseSessionRequest.newBuilder().setSession(s.id).build(),
-                                    RENEW_ATTEMPT_MS),
-                            "CLOSE_SESSION")
-                    .release();
+            var request =
+                    CloseSessionRequest.newBuilder().setSession(s.id).setReport(listener.report());
+            var call = rpc.call(RpcMethod.CLOSE_SESSION, request.build(), RENEW_ATTEMPT_MS);
+            Answers.await(call, "CLOSE_SESSION").release();
         } catch (RuntimeException e) {
             LOG.warn(
                     "The session could not be closed, the server will evict it: {}",

@@ -17,6 +17,9 @@ public interface SessionListener {
     /** The report that each renewal carries to the server. Never waits. */
     MountReport report();
 
+    /** The server has answered the renewal with this report. Never waits. */
+    default void onReported(MountReport report) {}
+
     /** The diagnosis of this mount for a bug report. Waits. */
     DiagnoseReply diagnose();
 

@@ -87,6 +87,9 @@ public final class ClientStack implements AutoCloseable {
 
     private static final int PASSWORD_BYTES_MAX = 4096;
 
+    /** Pause between probes of nodes that do not answer. */
+    private static final int PROBE_S = 3;
+
     /** Pause between looks at operations that wait. */
     private static final long INSPECTION_NS = 1_000_000_000L;
 
@@ -110,6 +113,7 @@ public final class ClientStack implements AutoCloseable {
     private final Leases leases;
     private final FileLocks locks;
     private final MetadataCache cache;
+    private final NodeConnections nodes;
     private final BufferedFileData data;
     private final Vfs vfs;
     private final MountInspector inspector;
@@ -158,7 +162,12 @@ public final class ClientStack implements AutoCloseable {
         var names =
                 new NamespaceWriter(
                         session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
-        ChunkIo io = newChunkIo(names);
+        var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
+        this.nodes = newNodeConnections(quorum);
+        closers.push(nodes.missed()::awaitSettled);
+        var io =
+                new ChunkIo(
+                        quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
         closers.push(io::close);
         this.data =
                 new BufferedFileData(
@@ -264,15 +273,10 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private ChunkIo newChunkIo(NamespaceWriter names) {
-        var quorum = QuorumConfig.of(session.volume().getChunkBytes(), config.operationTimeoutMs());
-        var nodes =
-                new NodeConnections(
-                        (name, host, port) ->
-                                transport.connectToNode(name, host, port, NODE_CONNECTIONS),
-                        quorum);
-        return new ChunkIo(
-                quorum, new SessionLayouts(session, leases, names), nodes, timer, blocking);
+    private NodeConnections newNodeConnections(QuorumConfig quorum) {
+        return new NodeConnections(
+                (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
+                quorum);
     }
 
     private DataConfig dataConfig() {
@@ -307,6 +311,7 @@ public final class ClientStack implements AutoCloseable {
     private void startTasks() {
         // Each fsync(2) wakes this thread. A virtual one would wake two more threads of the JDK.
         daemon("keelfs-sender").newThread(vfs.sender()).start();
+        var _ = timer.scheduleWithFixedDelay(nodes::probe, PROBE_S, PROBE_S, TimeUnit.SECONDS);
         var _ =
                 timer.scheduleWithFixedDelay(
                         () -> blocking.execute(vfs::sendSettled), 1, 1, TimeUnit.SECONDS);
@@ -373,7 +378,16 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public MountReport report() {
-            return serving ? inspector.report() : MountReport.getDefaultInstance();
+            return serving
+                    ? nodes.missed().addTo(inspector.report())
+                    : MountReport.getDefaultInstance();
+        }
+
+        @Override
+        public void onReported(MountReport report) {
+            if (serving) {
+                nodes.missed().onReported(report);
+            }
         }
 
         @Override

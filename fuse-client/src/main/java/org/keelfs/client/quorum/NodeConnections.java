@@ -26,6 +26,7 @@ public final class NodeConnections implements AutoCloseable {
     private final ThrottledLog warnings = new ThrottledLog(System::nanoTime, WARN_NS, LOG::warn);
     private final NodeDialer dialer;
     private final QuorumConfig config;
+    private final MissedWrites missed = new MissedWrites();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
     private record Dialed(String host, int port, NodeLink link) {
@@ -96,6 +97,21 @@ public final class NodeConnections implements AutoCloseable {
     boolean isSuspect(NodeId node) {
         Dialed dialed = links.get(node);
         return dialed == null || dialed.link.isSuspect();
+    }
+
+    /** The writes that nodes have missed, for the metadata server. */
+    public MissedWrites missed() {
+        return missed;
+    }
+
+    /** Asks the nodes that did not answer their last request. Call it every few seconds. */
+    public void probe() {
+        for (NodeId node : missed.toProbe()) {
+            Dialed dialed = links.get(node);
+            if (dialed != null) {
+                var _ = dialed.link.probe().thenAccept(answered -> missed.onProbed(node, answered));
+            }
+        }
     }
 
     /** Warns of silent nodes, with one line a second at most. */

@@ -8,6 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
@@ -25,6 +26,7 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
+import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
@@ -106,6 +108,20 @@ final class NodeLink {
 
     String address() {
         return client.address();
+    }
+
+    /** Sends an empty frame. The result says whether the node answers. */
+    CompletableFuture<Boolean> probe() {
+        return client.call(RpcMethod.SECTORS, SectorBatchRequest.getDefaultInstance(), attemptMs)
+                .handle(
+                        (reply, thrown) -> {
+                            if (thrown != null) {
+                                return Futures.cause(thrown) instanceof RpcException e
+                                        && e.status() == RpcStatus.BUSY;
+                            }
+                            reply.release();
+                            return true;
+                        });
     }
 
     /** The node has failed, was late, or is silent at the metadata server. */

@@ -88,6 +88,7 @@ final class RoundDriver<O> implements AnswerSink {
     public void onAnswer(
             NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
         chunk.onSettled(from, true);
+        chunk.nodes().missed().onSettled(from, request, answer);
         switch (answer) {
             case SectorAnswer.Replied(RegisterReply reply) ->
                     enter(
@@ -107,6 +108,7 @@ final class RoundDriver<O> implements AnswerSink {
     @Override
     public void onFailure(NodeId from, RegisterRequest request, String why) {
         chunk.onSettled(from, false);
+        chunk.nodes().missed().onSettled(from, request, null);
         LOG.debug("{} of {} failed: {}", request.getClass().getSimpleName(), request.chunk(), why);
         enter((r, out) -> r.onFailure(from, request, System.nanoTime(), out));
     }
@@ -147,6 +149,7 @@ final class RoundDriver<O> implements AnswerSink {
         effects.outgoing.forEach(
                 (node, requests) -> {
                     requests.forEach(_ -> chunk.onSent(node));
+                    requests.forEach(chunk.nodes().missed()::onSent);
                     chunk.nodes().link(node).send(chunk::capability, requests, this);
                 });
         if (finished) {

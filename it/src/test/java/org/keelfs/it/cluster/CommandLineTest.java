@@ -550,7 +550,7 @@ final class CommandLineTest {
         awaitStatus("(?s)healthy: all [1-9].*");
         cluster.kill9("node1");
         String status = cluster.admin("status").output();
-        assertTrue(status.contains("node1 may have missed writes"), status);
+        assertTrue(status.matches("(?s)(?!healthy).*node1 .* silent .*"), status);
         cluster.up();
     }
 

@@ -336,6 +336,43 @@ final class CutOffTest {
                         });
     }
 
+    /** The server and the other nodes reach the node, so only the writers know what it misses. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void aNodeThatAMountCannotReachIsNamedAndCatchesUp() {
+        String address = network.address(METADATA_ADDRESS + 3);
+        awaitReplicas();
+        network.dropPackets(address);
+        shell(
+                        "for i in $(seq 20); do head -c 9000 /dev/urandom > $B/missed$i; done; sync $B/missed*")
+                .orThrow();
+        String named = "(node3) cannot be reached at %s:%d from ".formatted(address, NODE_PORT);
+        Cluster.await(
+                Duration.ofMinutes(1),
+                named,
+                () -> cluster.admin("status").output().contains(named));
+        // This client ends before its attempt to connect does.
+        String put = "echo text | %s %s/scripts/keelfs put --dir %s - put";
+        shell(
+                        put.formatted(
+                                String.join(" ", network.enter()),
+                                System.getProperty("keelfs.root"),
+                                cluster.directory()))
+                .orThrow();
+        awaitReplicas();
+        cluster.admin("fsck").orThrow();
+        network.mend();
+        Cluster.await(
+                SHELL, "an open port", () -> !cluster.admin("status").output().contains(named));
+    }
+
+    private void awaitReplicas() {
+        Cluster.await(
+                Duration.ofMinutes(1),
+                "all replicas",
+                () -> cluster.admin("heal", "status").exitCode() == 0);
+    }
+
     @Test
     void aSlowMountThatFlushesForARecallIsNotThrownOut() {
         String bytes = "head -c %dM /dev/urandom".formatted(SLOW_MB);

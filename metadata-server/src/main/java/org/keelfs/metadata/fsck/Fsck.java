@@ -14,6 +14,7 @@ import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.repair.Healer;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
@@ -77,9 +78,11 @@ public final class Fsck {
         if (!catchUp.isDone()) {
             return;
         }
-        Set<NodeId> due = parts.nodes().toCompare(parts.clock().nanoTime());
-        if (!due.isEmpty()) {
-            catchUp = thread.submit(new NodeCatchUp(parts, due));
+        long nowNs = parts.clock().nanoTime();
+        Set<NodeId> due = parts.nodes().toCompare(nowNs);
+        Set<ChunkId> missed = parts.nodes().chunksToCompare(nowNs);
+        if (!due.isEmpty() || !missed.isEmpty()) {
+            catchUp = thread.submit(new NodeCatchUp(parts, due, missed));
         }
     }
 

@@ -1,18 +1,26 @@
 package org.keelfs.metadata.fsck;
 
 import java.util.Collections;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.keelfs.metadata.heal.NodeTable;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings nodes up to date that may have missed writes: compares all of their replicas with the
- * others, and repairs those that differ. An interrupt ends it. Confined to the check's thread.
+ * Brings nodes up to date that may have missed writes: compares all of their replicas, or those
+ * that mounts have named, with the others, and repairs those that differ. A replica that does not
+ * answer or stays behind is tried again. An interrupt ends it. Confined to the check's thread.
  */
 final class NodeCatchUp implements Runnable, TableCheck.Steps {
     private static final Logger LOG = LoggerFactory.getLogger(NodeCatchUp.class);
@@ -20,16 +28,22 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
     /** Opens nothing without a majority: only an administrator may give up the last writes. */
     private static final ReplicaRepair REPAIR = new ReplicaRepair(true, false);
 
+    /** Pause after a failure. The same comparison is due again then. */
+    private static final long RETRY_S = 30;
+
     private final Fsck.Parts parts;
     private final Set<NodeId> nodes;
+    private final Set<ChunkId> chunks;
+    private final Map<NodeId, Set<ChunkId>> unrepaired = new HashMap<>();
     private final ReplicaCheck check;
     private long stepNs;
     private long repaired;
     private long left;
 
-    NodeCatchUp(Fsck.Parts parts, Set<NodeId> nodes) {
+    NodeCatchUp(Fsck.Parts parts, Set<NodeId> nodes, Set<ChunkId> chunks) {
         this.parts = parts;
         this.nodes = nodes;
+        this.chunks = chunks;
         this.check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), this);
     }
 
@@ -38,16 +52,55 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
         long beganNs = parts.clock().nanoTime();
         stepNs = beganNs;
         try {
-            check.run(this::concerns, this::mend);
+            try {
+                compareChunks(beganNs);
+                compareNodes(beganNs);
+            } catch (CancellationException e) {
+                throw e;
+            } catch (RuntimeException e) {
+                LOG.warn("Comparing replicas has failed. The next try is in {} s", RETRY_S, e);
+                TimeUnit.SECONDS.sleep(RETRY_S);
+            }
         } catch (CancellationException | InterruptedException _) {
-            return; // The nodes will be compared later.
-        } catch (RuntimeException e) {
-            LOG.warn("Comparing the replicas of {} has failed. The next try is in a day", nodes, e);
+            LOG.debug("The replicas will be compared later");
         }
-        parts.executor().execute(() -> parts.nodes().onCompared(nodes, beganNs));
+    }
+
+    private void compareChunks(long beganNs) throws InterruptedException {
+        mend(check.check(List.copyOf(chunks)));
+        report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were behind");
+    }
+
+    private void compareNodes(long beganNs) throws InterruptedException {
+        if (!nodes.isEmpty()) {
+            check.run(this::concerns, this::mend);
+            report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
+        }
+    }
+
+    /** One task takes both results, so no status sees the comparison without what it has left. */
+    private void report(Consumer<NodeTable> compared, String what) {
+        Map<NodeId, Set<ChunkId>> again = Map.copyOf(unrepaired);
+        CompletableFuture.runAsync(
+                        () -> {
+                            compared.accept(parts.nodes());
+                            long nowNs = parts.clock().nanoTime();
+                            again.forEach(
+                                    (node, ids) ->
+                                            ids.forEach(
+                                                    id ->
+                                                            parts.nodes()
+                                                                    .onUnrepaired(
+                                                                            node, id, nowNs)));
+                        },
+                        parts.executor())
+                .join();
         if (repaired + left > 0) {
-            LOG.info("{} had missed writes: {} chunks repaired, {} left", nodes, repaired, left);
+            LOG.info("{}: {} chunks repaired, {} left", what, repaired, left);
         }
+        unrepaired.clear();
+        repaired = 0;
+        left = 0;
     }
 
     private boolean concerns(ChunkRow row) {
@@ -57,9 +110,25 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
     private void mend(List<Verdict> found) throws InterruptedException {
         List<Verdict> behind =
                 found.stream().filter(v -> REPAIR.isPossible(v) && !v.isMoving()).toList();
-        int bad = new ReplicaMender(parts, check, REPAIR, this).mend(behind).size();
-        repaired += behind.size() - bad;
-        left += bad;
+        List<Verdict> bad = new ReplicaMender(parts, check, REPAIR, this).mend(behind);
+        repaired += behind.size() - bad.size();
+        left += bad.size();
+        bad.forEach(this::tryAgain);
+        Set<Verdict> tried = Set.copyOf(behind);
+        found.stream().filter(verdict -> !tried.contains(verdict)).forEach(this::tryAgain);
+    }
+
+    /** A silent node is compared when it is back. One chunk above the limit stands for all. */
+    private void tryAgain(Verdict verdict) {
+        for (Replica replica : verdict.bad()) {
+            if (replica.state() != Replica.State.SILENT
+                    && replica.state() != Replica.State.REMOVED) {
+                Set<ChunkId> ids = unrepaired.computeIfAbsent(replica.node(), _ -> new HashSet<>());
+                if (ids.size() <= NodeTable.MISSED_CHUNKS_MAX) {
+                    ids.add(verdict.row().id());
+                }
+            }
+        }
     }
 
     /** Leaves half of the time to others. */

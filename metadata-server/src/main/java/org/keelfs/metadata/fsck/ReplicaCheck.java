@@ -75,6 +75,11 @@ final class ReplicaCheck {
         out.accept(confirm(suspects));
     }
 
+    /** Checks these chunks only. Returns the bad ones. */
+    List<Verdict> check(List<ChunkId> chunks) throws InterruptedException {
+        return confirm(lookAt(chunks));
+    }
+
     /** Checks the same chunks several times. Returns the verdicts that stay the same. */
     List<Verdict> confirm(List<Verdict> suspects) throws InterruptedException {
         List<Verdict> before = suspects;
@@ -83,19 +88,17 @@ final class ReplicaCheck {
             TimeUnit.SECONDS.sleep(PAUSES_S[i]);
             Map<ChunkId, Verdict> earlier = new HashMap<>();
             before.forEach(verdict -> earlier.put(verdict.row().id(), verdict));
-            before = lookAgain(before);
+            before = lookAt(before.stream().map(v -> v.row().id()).toList());
             bad = before.stream().filter(v -> v.confirms(earlier.get(v.row().id()))).toList();
         }
         return bad;
     }
 
-    private List<Verdict> lookAgain(List<Verdict> verdicts) {
+    private List<Verdict> lookAt(List<ChunkId> chunks) {
         List<Verdict> now = new ArrayList<>();
-        for (int at = 0; at < verdicts.size(); at += ReplicaQuery.CHUNKS_MAX) {
-            int end = Math.min(at + ReplicaQuery.CHUNKS_MAX, verdicts.size());
-            List<ChunkId> chunks =
-                    verdicts.subList(at, end).stream().map(v -> v.row().id()).toList();
-            now.addAll(look(rows(chunks)));
+        for (int at = 0; at < chunks.size(); at += ReplicaQuery.CHUNKS_MAX) {
+            int end = Math.min(at + ReplicaQuery.CHUNKS_MAX, chunks.size());
+            now.addAll(look(rows(chunks.subList(at, end))));
             steps.onRows(0);
         }
         return now;

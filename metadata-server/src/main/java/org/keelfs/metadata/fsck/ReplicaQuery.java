@@ -121,7 +121,7 @@ final class ReplicaQuery {
         if (node != null && node.row().gone()) {
             return State.REMOVED;
         }
-        return nodes.isAlive(id, clock.nanoTime()) ? State.UNANSWERED : State.SILENT;
+        return nodes.answers(id, clock.nanoTime()) ? State.UNANSWERED : State.SILENT;
     }
 
     private static Replica answered(

@@ -8,11 +8,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.monitor.ClockDifference;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.PlaceableSpace;
+import org.keelfs.metadata.placement.Placement;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.RecentLatencies;
 import org.keelfs.model.ChunkId;
@@ -25,6 +28,9 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /** The storage nodes, as recorded and as last heard. Confined to the service's executor. */
 public final class NodeTable {
+    /** Chunks that are listed for one node. With more, all of its replicas are compared. */
+    public static final int MISSED_CHUNKS_MAX = 4_096;
+
     /** Heartbeats that may be missing: one lost, one late. */
     private static final int MISSED_MAX = 3;
 
@@ -35,6 +41,9 @@ public final class NodeTable {
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(10);
 
     private static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
+
+    /** Pause before the next comparison of a replica that did not answer or stayed behind. */
+    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
 
     private final long silenceNs;
 
@@ -58,7 +67,8 @@ public final class NodeTable {
     public static final class Node {
         private NodeRow row;
         private boolean registered;
-        private @Nullable RpcPeer connection;
+        private final NodeContact contact = new NodeContact();
+        private final MissedChunks missed = new MissedChunks();
         private long heardNs;
         private Comparison next = new Comparison(0, false);
         private double load;
@@ -72,14 +82,19 @@ public final class NodeTable {
             this.row = row;
         }
 
-        /** Whether it was away, and its replicas are not yet compared with the others. */
+        /** Whether it was away or missed writes, and its replicas are not yet known to be equal. */
         public boolean mayBeBehind() {
-            return next.wasAway;
+            return next.wasAway || !missed.isEmpty();
         }
 
-        /** Whether it has a connection. Its replicas count for some heartbeats without one. */
-        public boolean isConnected() {
-            return connection != null;
+        /** Replicas that did not answer their last comparison, or stayed behind. */
+        public long unrepairedChunks() {
+            return missed.unrepaired();
+        }
+
+        /** Whether it does not answer this server at its port. */
+        public boolean isUnreachable() {
+            return contact.isUnreachable();
         }
 
         public NodeRow row() {
@@ -135,6 +150,7 @@ public final class NodeTable {
         Node node = nodes.computeIfAbsent(row.id(), _ -> new Node(row));
         node.row = row;
         node.registered = true;
+        node.contact.onRegistered();
         node.heardNs = nowNs;
         node.next = new Comparison(nowNs + SETTLE_NS, known);
         node.report = NodeReport.started(totalBytes, freeBytes, node.report.chunks());
@@ -144,19 +160,30 @@ public final class NodeTable {
     /** Sets the connection of a node. Returns whether it is a new one. */
     public boolean onConnected(NodeId id, RpcPeer connection) {
         Node node = nodes.get(id);
-        if (node == null || connection.equals(node.connection)) {
+        if (node == null || connection.equals(node.contact.connection())) {
             return false;
         }
-        node.connection = connection;
+        node.contact.onConnected(connection);
         return true;
     }
 
     /** This connection has ended. */
     public void onDisconnected(RpcPeer connection) {
         for (Node node : nodes.values()) {
-            if (connection.equals(node.connection)) {
-                node.connection = null;
+            if (connection.equals(node.contact.connection())) {
+                node.contact.onClosed();
             }
+        }
+    }
+
+    /** A node that answers again has missed the writes in between. */
+    void onProbed(NodeId id, boolean answered, long nowNs) {
+        Node node = nodes.get(id);
+        if (node != null) {
+            if (answered && node.isUnreachable()) {
+                node.next = new Comparison(nowNs + SETTLE_NS, true);
+            }
+            node.contact.onProbed(answered);
         }
     }
 
@@ -181,13 +208,14 @@ public final class NodeTable {
     }
 
     private NodeAdmission.LastStart lastStart(Node node, RpcPeer asking, long nowNs) {
-        if (!isAlive(node.row.id(), nowNs)) {
+        if (!isHeard(node.row.id(), nowNs)) {
             // Running nodes have no time to report when this server starts or stood still.
             return nowNs - listensSinceNs < silenceNs
                     ? NodeAdmission.LastStart.HEARD
                     : NodeAdmission.LastStart.SILENT;
         }
-        return node.connection == null || node.connection.equals(asking)
+        RpcPeer connection = node.contact.connection();
+        return connection == null || connection.equals(asking)
                 ? NodeAdmission.LastStart.HEARD
                 : NodeAdmission.LastStart.ANSWERS;
     }
@@ -234,8 +262,20 @@ public final class NodeTable {
         return node == null ? NodeReport.started(0, 0, 0) : node.report;
     }
 
-    /** Whether the node's last heartbeat is recent. */
+    /** Whether the node's last heartbeat is recent, and its connection has not ended. */
     public boolean isAlive(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        return node != null && !node.contact.isClosed() && isHeard(id, nowNs);
+    }
+
+    /** Whether the node is alive and answers at its port. Only then its replicas count. */
+    public boolean answers(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        return node != null && !node.isUnreachable() && isAlive(id, nowNs);
+    }
+
+    /** Whether the node's last heartbeat is recent. */
+    public boolean isHeard(NodeId id, long nowNs) {
         Node node = nodes.get(id);
         return node != null
                 && node.registered
@@ -254,7 +294,7 @@ public final class NodeTable {
         boolean overdue = false;
         for (Node node : nodes.values()) {
             long lateNs = nowNs - node.next.atNs;
-            if (isAlive(node.row.id(), nowNs)) {
+            if (answers(node.row.id(), nowNs)) {
                 moreSoon |= lateNs < 0 && lateNs >= -SETTLE_NS;
                 overdue |= lateNs >= SETTLE_NS;
                 if (lateNs >= 0) {
@@ -268,6 +308,9 @@ public final class NodeTable {
     /** The replicas of these nodes were compared from this time on. */
     public void onCompared(Set<NodeId> compared, long beganNs) {
         for (Node node : nodes.values()) {
+            if (compared.contains(node.row.id())) {
+                node.missed.onCompared(_ -> true, beganNs);
+            }
             // The node may have been away again meanwhile.
             if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
                 node.next = new Comparison(beganNs + COMPARE_NS, false);
@@ -275,7 +318,42 @@ public final class NodeTable {
         }
     }
 
-    /** Nodes whose last heartbeat is recent. */
+    /** A mount reports a write that a node has not acknowledged. Chunk 0 stands for many. */
+    public void onMissed(NodeId id, ChunkId chunk, long nowNs) {
+        compareAt(id, chunk, nowNs, false);
+    }
+
+    /** A replica has not answered its comparison, or has stayed behind. */
+    public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
+        compareAt(id, chunk, nowNs + RETRY_NS, true);
+    }
+
+    private void compareAt(NodeId id, ChunkId chunk, long atNs, boolean unrepaired) {
+        Node node = nodes.get(id);
+        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, atNs, unrepaired))) {
+            return;
+        }
+        // A comparison that begins later covers this chunk. An earlier one may be past it.
+        if (!node.next.wasAway || atNs - node.next.atNs > 0) {
+            node.next = new Comparison(atNs, true);
+        }
+    }
+
+    /** Single chunks to compare now. Those of a node that was away wait for its comparison. */
+    public Set<ChunkId> chunksToCompare(long nowNs) {
+        return nodes.values().stream()
+                .filter(node -> !node.next.wasAway && answers(node.row.id(), nowNs))
+                .flatMap(node -> node.missed.due(nowNs))
+                .limit(MISSED_CHUNKS_MAX)
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** The replicas of these chunks were compared from this time on. */
+    public void onChunksCompared(Set<ChunkId> compared, long beganNs) {
+        nodes.values().forEach(node -> node.missed.onCompared(compared::contains, beganNs));
+    }
+
+    /** Nodes that are alive. */
     public Set<NodeId> living(long nowNs) {
         return nodes.keySet().stream()
                 .filter(id -> isAlive(id, nowNs))
@@ -327,7 +405,7 @@ public final class NodeTable {
     /** {@link RpcPeer#subject} of the node, or null without a connection. */
     public @Nullable ByteString subject(NodeId id) {
         Node node = nodes.get(id);
-        RpcPeer connection = node == null ? null : node.connection;
+        RpcPeer connection = node == null ? null : node.contact.connection();
         return connection == null ? null : connection.subject();
     }
 
@@ -342,14 +420,17 @@ public final class NodeTable {
     }
 
     /**
-     * Input of {@link org.keelfs.metadata.placement.Placement}. Of all stores under one certificate
-     * only the live one counts, or else the newest. So two replicas of a chunk never share a
-     * certificate.
+     * Nodes to which replicas may move. Of all stores under one certificate only the live one
+     * counts, or else the newest. So two replicas of a chunk never share a certificate.
      */
     public List<Candidate> candidates(long nowNs) {
+        return candidates(node -> !isLastChoice(node), nowNs);
+    }
+
+    private List<Candidate> candidates(Predicate<Node> filter, long nowNs) {
         Map<String, Candidate> byName = new TreeMap<>();
         for (Node node : nodes.values()) {
-            if (!node.row.gone() && !node.row.draining()) {
+            if (!node.row.gone() && filter.test(node)) {
                 byName.merge(
                         node.row.name(),
                         candidate(node, nowNs),
@@ -357,6 +438,35 @@ public final class NodeTable {
             }
         }
         return List.copyOf(byName.values());
+    }
+
+    private static boolean isLastChoice(Node node) {
+        return node.row.draining() || node.isUnreachable();
+    }
+
+    private Set<NodeId> lastChoices() {
+        return nodes.values().stream()
+                .filter(NodeTable::isLastChoice)
+                .map(node -> node.row.id())
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** {@link Placement#choose}. Draining and unreachable nodes are the last choice. */
+    public ReplicaSet choose(int replicas, long seed, long nowNs) {
+        return Placement.choose(candidates(_ -> true, nowNs), lastChoices(), replicas, seed);
+    }
+
+    /** Bytes of files with this many replicas that {@link #choose} can still place. */
+    public long placeableBytes(int replicas, long nowNs) {
+        return PlaceableSpace.bytes(candidates(_ -> true, nowNs), lastChoices(), replicas);
+    }
+
+    /** Bytes in use on the disks of all nodes, by their last reports. */
+    public long usedBytes() {
+        return nodes.values().stream()
+                .filter(node -> !node.row.gone())
+                .mapToLong(node -> Math.max(0, node.report.totalBytes() - node.report.freeBytes()))
+                .sum();
     }
 
     /** Whether another store under the same certificate was begun later, and lives. */

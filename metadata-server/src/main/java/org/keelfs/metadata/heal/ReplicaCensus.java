@@ -39,6 +39,10 @@ public final class ReplicaCensus {
      * @param size of the replica set
      */
     private record WholeReplicas(List<NodeId> whole, List<NodeId> mute, int size) {
+        boolean has(NodeId node) {
+            return whole.contains(node) || mute.contains(node);
+        }
+
         int left(Predicate<NodeId> usable) {
             return (int) whole.stream().filter(usable).count();
         }
@@ -173,7 +177,7 @@ public final class ReplicaCensus {
                 new TreeMap<>(Comparator.comparingInt(Short::left).thenComparing(Short::of));
         counted.forEach(
                 (replicas, count) -> {
-                    int left = replicas.left(node -> nodes.isAlive(node, nowNs));
+                    int left = replicas.left(node -> nodes.answers(node, nowNs));
                     if (left < replicas.size) {
                         chunks.merge(new Short(left, replicas.size), count, Long::sum);
                     }
@@ -194,17 +198,24 @@ public final class ReplicaCensus {
         return crowded;
     }
 
-    /** The loss that removing this node would cause. Only live nodes count. */
-    public Loss lossOf(NodeId removed) {
-        long nowNs = clock.nanoTime();
+    /** Chunks on this node that have a replica on each of the targets already. */
+    public long withoutTarget(NodeId drained, Set<NodeId> targets) {
+        return counted.entrySet().stream()
+                .filter(each -> each.getKey().has(drained))
+                .filter(each -> targets.stream().allMatch(each.getKey()::has))
+                .mapToLong(Map.Entry::getValue)
+                .sum();
+    }
+
+    /** The loss that removing this node would cause. Only replicas on usable nodes count. */
+    public Loss lossOf(NodeId removed, Set<NodeId> usable) {
         long held = 0;
         long withoutMajority = 0;
         long lost = 0;
         for (var entry : counted.entrySet()) {
             WholeReplicas replicas = entry.getKey();
-            if (replicas.whole.contains(removed) || replicas.mute.contains(removed)) {
-                int left =
-                        replicas.left(node -> !node.equals(removed) && nodes.isAlive(node, nowNs));
+            if (replicas.has(removed)) {
+                int left = replicas.left(node -> !node.equals(removed) && usable.contains(node));
                 held += entry.getValue();
                 withoutMajority += left < replicas.size / 2 + 1 ? entry.getValue() : 0;
                 lost += left == 0 ? entry.getValue() : 0;

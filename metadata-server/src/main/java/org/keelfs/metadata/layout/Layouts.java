@@ -20,7 +20,6 @@ import org.keelfs.layout.LayoutTable;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.placement.Placement;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -122,8 +121,7 @@ public final class Layouts {
 
     private ReplicaSet place(int replicas, long epoch) {
         try {
-            ReplicaSet chosen =
-                    Placement.choose(nodes.candidates(clock.nanoTime()), replicas, epoch);
+            ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
             nodes.notePlaced(chosen);
             return chosen;
         } catch (FsException e) {

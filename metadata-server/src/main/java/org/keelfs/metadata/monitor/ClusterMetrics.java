@@ -8,12 +8,14 @@ import java.util.stream.Stream;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Meters.Sample;
 import org.keelfs.metrics.Metric;
+import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /**
  * Metrics of the whole cluster: safety of the data, slow nodes, full nodes and waiting mounts.
@@ -24,14 +26,19 @@ public record ClusterMetrics(Monitor monitor) {
     /** Registers the metrics. */
     public void register(Meters meters) {
         meters.gauge(Metric.CLUSTER_CHUNKS, () -> monitor.status().getChunks());
+        meters.gauge(
+                Metric.CLUSTER_PROBLEMS,
+                () -> new ClusterHealth(monitor.status()).concerns().size());
         meters.gauge(Metric.CLUSTER_HEALING, () -> monitor.status().getHealingChunks());
         meters.gauges(Metric.CLUSTER_CHUNKS_SHORT, this::shortChunks);
         meters.gauges(
                 Metric.CLUSTER_SPACE,
                 Meters.of(
                         Map.of(
-                                "total", () -> sum(NodeStatus::getTotalBytes),
-                                "free", () -> sum(NodeStatus::getFreeBytes))));
+                                "total",
+                                this::totalBytes,
+                                "free",
+                                () -> monitor.status().getFreeBytes())));
         meters.gauges(Metric.NODE_UP, () -> nodes(node -> node.getAlive() ? 1 : 0));
         meters.gauges(Metric.NODE_TRAFFIC, () -> nodes(NodeStatus::getBytesPerSecond));
         meters.gauges(Metric.NODE_SYNC_P99, () -> nodes(node -> node.getSyncP99Us() / 1e6));
@@ -55,8 +62,9 @@ public record ClusterMetrics(Monitor monitor) {
                 .map(each -> new Sample(each.getValue(), each.getKey().toString()));
     }
 
-    private double sum(ToDoubleFunction<NodeStatus> value) {
-        return monitor.status().getNodesList().stream().mapToDouble(value).sum();
+    private double totalBytes() {
+        StatusReply status = monitor.status();
+        return (double) (status.getUsedBytes() + status.getFreeBytes());
     }
 
     private Stream<Sample> nodes(ToDoubleFunction<NodeStatus> value) {

@@ -263,7 +263,7 @@ public final class Dashboard implements AutoCloseable {
     private String change(String node, NodeDuty duty, long maintenanceMs) {
         var request =
                 ChangeNodeRequest.newBuilder()
-                        .setNode(node)
+                        .setId(Integer.parseInt(node))
                         .setDuty(duty)
                         .setMaintenanceMs(maintenanceMs)
                         .build();

@@ -20,7 +20,6 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.slf4j.Logger;
@@ -147,8 +146,8 @@ public final class Monitor implements Runnable, AutoCloseable {
             events.add((alert.over() ? "over: " : "alert: ") + alert.text());
             sender.send(alert);
         }
-        long total = now.getNodesList().stream().mapToLong(NodeStatus::getTotalBytes).sum();
-        long free = now.getNodesList().stream().mapToLong(NodeStatus::getFreeBytes).sum();
+        long free = now.getFreeBytes();
+        long total = now.getUsedBytes() + free;
         var point = new Point(nowMs / 1_000, total - free, total);
         // After a restart of the server the nodes report one after the other.
         if (total > 0 && now.getNodesList().stream().allMatch(node -> node.getTotalBytes() > 0)) {

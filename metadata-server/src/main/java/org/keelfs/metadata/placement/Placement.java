@@ -3,6 +3,7 @@ package org.keelfs.metadata.placement;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -19,12 +20,14 @@ public final class Placement {
      * Efraimidis and Spirakis). Dead nodes are used only if there are too few live ones, and only
      * as a minority: a new chunk without a live majority could not be written.
      *
+     * @param lastChoices nodes that get a replica only if the other live nodes are too few
      * @param replicas how many
      * @param seed randomness of this choice
      * @throws FsException EIO when there are not enough nodes, EAGAIN when there would be, but too
      *     few are alive at the moment, ENOSPC when the live nodes are full
      */
-    public static ReplicaSet choose(List<Candidate> candidates, int replicas, long seed) {
+    public static ReplicaSet choose(
+            List<Candidate> candidates, Set<NodeId> lastChoices, int replicas, long seed) {
         if (candidates.size() < replicas) {
             throw new FsException(
                     Errno.EIO,
@@ -49,10 +52,9 @@ public final class Placement {
                             .formatted(order.size(), candidates.size(), livingWithRoom, replicas));
         }
         order.sort(
-                Comparator.comparing((Candidate c) -> !c.alive())
-                        .thenComparingDouble(c -> -key(c, seed))
+                Comparator.comparingDouble((Candidate c) -> -key(c, seed))
                         .thenComparing(Candidate::node));
-        return new ReplicaSet(spread(order, replicas));
+        return new ReplicaSet(spread(order, lastChoices, replicas));
     }
 
     /**
@@ -81,18 +83,18 @@ public final class Placement {
 
     /**
      * Takes one node after another, always from the least used rack, and there from the least used
-     * machine. Dead nodes come last.
+     * machine. The last choices come after the other live nodes, and dead nodes after these.
      */
-    private static List<NodeId> spread(List<Candidate> order, int replicas) {
+    private static List<NodeId> spread(
+            List<Candidate> order, Set<NodeId> lastChoices, int replicas) {
         List<NodeId> chosen = new ArrayList<>(replicas);
         var spread = new Spread(List.of());
+        Comparator<Candidate> better =
+                Comparator.comparing((Candidate c) -> !c.alive())
+                        .thenComparing(c -> lastChoices.contains(c.node()))
+                        .thenComparing(leastUsed(spread));
         while (chosen.size() < replicas) {
-            boolean living = order.stream().anyMatch(Candidate::alive);
-            Candidate best =
-                    order.stream()
-                            .filter(c -> c.alive() || !living)
-                            .min(leastUsed(spread))
-                            .orElseThrow();
+            Candidate best = order.stream().min(better).orElseThrow();
             order.remove(best);
             spread.add(best);
             chosen.add(best.node());

@@ -21,7 +21,7 @@ public final class Spread {
         machines.merge(machineOf(node), 1, Integer::sum);
     }
 
-    private static Object machineOf(Candidate node) {
+    static Object machineOf(Candidate node) {
         return node.machine().isEmpty() ? node.node() : node.machine();
     }
 

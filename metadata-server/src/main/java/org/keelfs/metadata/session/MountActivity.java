@@ -30,7 +30,7 @@ public final class MountActivity {
     public void onReport(MountReport report, long nowNs, long wallMs) {
         // Rates need no texts.
         var counts = MountReport.newBuilder().addAllOperations(report.getOperationsList()).build();
-        last = report;
+        last = report.toBuilder().clearMissed().build();
         clock.onMessage(report.getTimeMs(), wallMs);
         if (windowStartNs == 0) {
             windowStart = counts;
@@ -77,8 +77,13 @@ public final class MountActivity {
     }
 
     /** Host and directory of the mount, or an empty text before its first report. */
-    String place() {
+    public String place() {
         return last.getHost().isEmpty() ? "" : last.getHost() + ":" + last.getDirectory();
+    }
+
+    /** Numbers of the nodes that answer no call of the mount. */
+    public List<Integer> unreachableNodes() {
+        return last.getUnreachableNodesList();
     }
 
     /** The operations of all these mounts together, by kind. */

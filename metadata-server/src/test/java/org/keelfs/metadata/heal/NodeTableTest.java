@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 
 /** Which stores may get a replica. */
@@ -66,6 +67,39 @@ class NodeTableTest {
         nodes.onCompared(due, 31 * SECOND_NS);
         assertEquals(Set.of(), live(nodes, 31, 86_400 + 30));
         assertEquals(due, live(nodes, 86_400 + 30, 86_400 + 32));
+    }
+
+    @Test
+    void aChunkThatAMountReportsIsComparedAtOnceAndUntilItIsRepaired() {
+        var row = NodeRows.of(1, "a");
+        var chunk = new ChunkId(7);
+        var nodes = new NodeTable(List.of(), DAY_NS, 0);
+        nodes.onRegistered(row, 1, 1, 0);
+        nodes.onMissed(row.id(), chunk, 1);
+        assertEquals(Set.of(chunk), nodes.chunksToCompare(1));
+        nodes.onMissed(row.id(), chunk, 3);
+        nodes.onChunksCompared(Set.of(chunk), 2);
+        assertEquals(Set.of(chunk), nodes.chunksToCompare(4), "it missed another write meanwhile");
+        nodes.onChunksCompared(Set.of(chunk), 4);
+        nodes.onUnrepaired(row.id(), chunk, 5);
+        assertTrue(nodes.node(row.id()).mayBeBehind());
+        assertEquals(Set.of(), nodes.chunksToCompare(SECOND_NS));
+        assertEquals(Set.of(chunk), nodes.chunksToCompare(60 * SECOND_NS));
+        nodes.onChunksCompared(Set.of(chunk), 60 * SECOND_NS);
+        assertFalse(nodes.node(row.id()).mayBeBehind());
+    }
+
+    @Test
+    void tooManyReportedChunksMakeAComparisonOfTheWholeNode() {
+        var row = NodeRows.of(1, "a");
+        var nodes = new NodeTable(List.of(), DAY_NS, 0);
+        nodes.onRegistered(row, 1, 1, 0);
+        for (int chunk = 1; chunk <= NodeTable.MISSED_CHUNKS_MAX + 1; chunk++) {
+            nodes.onMissed(row.id(), new ChunkId(chunk), 1);
+        }
+        assertEquals(Set.of(row.id()), nodes.toCompare(1));
+        nodes.onCompared(Set.of(row.id()), 2);
+        assertFalse(nodes.node(row.id()).mayBeBehind());
     }
 
     /** After a power cut the nodes come back one by one. Each comparison walks over all chunks. */

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Clock;
@@ -46,7 +47,7 @@ class ReplicaCensusTest {
             var census = new ReplicaCensus(log, nodes, Clock.SYSTEM);
             census.tick();
             assertTrue(census.isComplete());
-            assertEquals(CHUNKS, census.lossOf(NODE).held());
+            assertEquals(CHUNKS, census.lossOf(NODE, Set.of()).held());
         }
         assertEquals(List.of(), fatal);
     }

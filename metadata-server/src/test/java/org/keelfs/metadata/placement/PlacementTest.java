@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -29,7 +30,8 @@ class PlacementTest {
     }
 
     private static Errno refused(List<Candidate> nodes, int replicas) {
-        return assertThrows(FsException.class, () -> Placement.choose(nodes, replicas, 1)).errno();
+        return assertThrows(FsException.class, () -> Placement.choose(nodes, Set.of(), replicas, 1))
+                .errno();
     }
 
     @Test
@@ -40,7 +42,7 @@ class PlacementTest {
         }
         for (long seed = 0; seed < 200; seed++) {
             var racks = new HashSet<String>();
-            for (NodeId id : Placement.choose(nodes, 3, seed).nodes()) {
+            for (NodeId id : Placement.choose(nodes, Set.of(), 3, seed).nodes()) {
                 racks.add(nodes.get(id.value() - 1).rack());
             }
             assertEquals(3, racks.size(), "seed " + seed);
@@ -64,7 +66,7 @@ class PlacementTest {
     void fewerRacksThanReplicasAreUsedEvenly() {
         var nodes = List.of(node(1, "a"), node(2, "a"), node(3, "a"), node(4, "b"));
         for (long seed = 0; seed < 50; seed++) {
-            assertTrue(Placement.choose(nodes, 3, seed).contains(new NodeId(4)));
+            assertTrue(Placement.choose(nodes, Set.of(), 3, seed).contains(new NodeId(4)));
         }
     }
 
@@ -80,7 +82,7 @@ class PlacementTest {
         for (long seed = 0; seed < 200; seed++) {
             var machines = new HashSet<String>();
             var racks = new HashSet<String>();
-            for (NodeId id : Placement.choose(nodes, 3, seed).nodes()) {
+            for (NodeId id : Placement.choose(nodes, Set.of(), 3, seed).nodes()) {
                 machines.add(nodes.get(id.value() - 1).machine());
                 racks.add(nodes.get(id.value() - 1).rack());
             }
@@ -92,7 +94,7 @@ class PlacementTest {
     @Test
     void nodesOfOneMachineAreUsedIfThereAreTooFewMachines() {
         var nodes = List.of(disk(1, "a", "m"), disk(2, "a", "m"), disk(3, "a", "m"));
-        assertEquals(3, Placement.choose(nodes, 3, 1).size());
+        assertEquals(3, Placement.choose(nodes, Set.of(), 3, 1).size());
     }
 
     @Test
@@ -111,7 +113,8 @@ class PlacementTest {
     @Test
     void theSameSeedGivesTheSameSet() {
         var nodes = List.of(node(1, "a"), node(2, "b"), node(3, "c"), node(4, "d"), node(5, "e"));
-        assertEquals(Placement.choose(nodes, 3, 77), Placement.choose(nodes, 3, 77));
+        assertEquals(
+                Placement.choose(nodes, Set.of(), 3, 77), Placement.choose(nodes, Set.of(), 3, 77));
     }
 
     @Test
@@ -123,7 +126,7 @@ class PlacementTest {
                         node(3, "c", ROOM, 9, true));
         int[] chosen = new int[4];
         for (long seed = 0; seed < 2000; seed++) {
-            chosen[Placement.choose(nodes, 1, seed).nodes().get(0).value()]++;
+            chosen[Placement.choose(nodes, Set.of(), 1, seed).nodes().get(0).value()]++;
         }
         assertTrue(chosen[1] > 1400, "much room, no load: " + chosen[1]);
         assertTrue(chosen[2] > 50 && chosen[3] > 50, chosen[2] + " and " + chosen[3]);
@@ -132,9 +135,9 @@ class PlacementTest {
     @Test
     void aDeadNodeIsTakenOnlyAsAMinority() {
         var oneDead = List.of(node(1, "a"), node(2, "b"), node(3, "c", ROOM, 0, false));
-        assertEquals(3, Placement.choose(oneDead, 3, 1).size());
+        assertEquals(3, Placement.choose(oneDead, Set.of(), 3, 1).size());
         var spare = List.of(node(1, "a"), node(2, "a"), node(3, "b", ROOM, 0, false), node(4, "a"));
-        assertTrue(!Placement.choose(spare, 3, 1).contains(new NodeId(3)));
+        assertTrue(!Placement.choose(spare, Set.of(), 3, 1).contains(new NodeId(3)));
         var twoDead =
                 List.of(node(1, "a"), node(2, "b", ROOM, 0, false), node(3, "c", ROOM, 0, false));
         assertEquals(Errno.EAGAIN, refused(twoDead, 3));

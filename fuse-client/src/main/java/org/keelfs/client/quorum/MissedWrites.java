@@ -1,0 +1,130 @@
+package org.keelfs.client.quorum;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.NodeId;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.proto.MetadataProto.MissedWrite;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
+
+/**
+ * What this mount tells the metadata server of the nodes: the writes that they did not acknowledge,
+ * and the nodes that it cannot reach. A mount repairs only the chunks that it has open, and only on
+ * nodes that it reaches. The server repairs the rest. Thread-safe.
+ */
+public final class MissedWrites {
+    /** A node is not probed for longer after its last failed request: it may have been removed. */
+    private static final long PROBED_NS = TimeUnit.MINUTES.toNanos(5);
+
+    /** Closed connections fail their calls at once. This bounds the wait on a busy machine. */
+    private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(1);
+
+    private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(1);
+
+    /**
+     * @param atNs time of the last failed request
+     * @param confirmed whether a probe has failed too
+     */
+    private record Failing(long atNs, boolean confirmed) {}
+
+    private final Map<NodeId, Failing> failing = new ConcurrentHashMap<>();
+    private final AtomicInteger writesInFlight = new AtomicInteger();
+
+    @GuardedBy("this")
+    private final Set<MissedWrite> unreported = new LinkedHashSet<>();
+
+    /** In the last report, which the server has not answered yet. */
+    @GuardedBy("this")
+    private final Set<MissedWrite> reported = new LinkedHashSet<>();
+
+    void onSent(RegisterRequest request) {
+        if (request instanceof RegisterRequest.Write) {
+            writesInFlight.incrementAndGet();
+        }
+    }
+
+    /**
+     * @param answer null: none will come
+     */
+    void onSettled(NodeId node, RegisterRequest request, @Nullable SectorAnswer answer) {
+        if (answer == null) {
+            failing.merge(
+                    node,
+                    new Failing(System.nanoTime(), false),
+                    (was, now) -> new Failing(now.atNs, was.confirmed));
+        } else {
+            failing.remove(node);
+        }
+        if (request instanceof RegisterRequest.Write) {
+            if (!(answer instanceof SectorAnswer.Replied(RegisterReply.Stored _))) {
+                add(node, request.chunk().value());
+            }
+            writesInFlight.decrementAndGet();
+        }
+    }
+
+    private synchronized void add(NodeId node, long chunk) {
+        var missed = MissedWrite.newBuilder().setNode(node.value()).setChunk(chunk).build();
+        boolean fits =
+                unreported.size()
+                        < MessageLimits.REPORTED_MISSES_MAX - MessageLimits.REPORTED_NODES_MAX;
+        unreported.add(
+                fits || unreported.contains(missed)
+                        ? missed
+                        : missed.toBuilder().clearChunk().build());
+    }
+
+    /** Nodes that did not answer their last request. */
+    List<NodeId> toProbe() {
+        long nowNs = System.nanoTime();
+        failing.values().removeIf(each -> nowNs - each.atNs > PROBED_NS);
+        return List.copyOf(failing.keySet());
+    }
+
+    void onProbed(NodeId node, boolean answered) {
+        failing.computeIfPresent(node, (_, was) -> answered ? null : new Failing(was.atNs, true));
+    }
+
+    /** Adds to a report. Each missed write is repeated until {@link #onReported}. */
+    public synchronized MountReport addTo(MountReport report) {
+        var next = unreported.iterator();
+        while (next.hasNext() && reported.size() < MessageLimits.REPORTED_MISSES_MAX) {
+            reported.add(next.next());
+            next.remove();
+        }
+        List<Integer> unreachable =
+                failing.entrySet().stream()
+                        .filter(each -> each.getValue().confirmed)
+                        .map(each -> each.getKey().value())
+                        .limit(MessageLimits.REPORTED_NODES_MAX)
+                        .toList();
+        return report.toBuilder()
+                .addAllMissed(reported)
+                .addAllUnreachableNodes(unreachable)
+                .build();
+    }
+
+    /** The server has this report. */
+    public synchronized void onReported(MountReport report) {
+        report.getMissedList().forEach(reported::remove);
+    }
+
+    /** Waits until the connections, which were just closed, have failed their last writes. */
+    public void awaitSettled() {
+        long untilNs = System.nanoTime() + SETTLE_NS;
+        while (writesInFlight.get() > 0 && System.nanoTime() - untilNs < 0) {
+            LockSupport.parkNanos(LOOK_NS);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+package org.keelfs.metadata;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcServer;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
+import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
+
+/** The port of a storage node without a store. It answers the server's probes and nothing else. */
+final class IdleNode implements AutoCloseable {
+    private final RpcTransport transport;
+    private RpcServer listener;
+
+    IdleNode(TlsIdentity identity) throws IOException {
+        transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
+        listener = listen(0);
+    }
+
+    private RpcServer listen(int port) throws IOException {
+        var address = new InetSocketAddress("127.0.0.1", port);
+        return transport.listen(address, RpcAuthority.STORAGE_NODE, IdleNode::answer);
+    }
+
+    private static void answer(RpcRequest request) {
+        if (request.method() == RpcMethod.SECTORS
+                && request.decode(SectorBatchRequest.parser()).getOpsCount() == 0) {
+            request.reply(SectorBatchReply.getDefaultInstance());
+        } else {
+            request.fail(RpcStatus.UNREACHABLE, "this node has no store");
+        }
+    }
+
+    int port() {
+        return listener.address().getPort();
+    }
+
+    void closePort() {
+        listener.close();
+    }
+
+    void openPort(int port) throws IOException {
+        listener = listen(port);
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+}

@@ -1,0 +1,256 @@
+package org.keelfs.metadata;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.Errno;
+import org.keelfs.report.ClusterHealth;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
+import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
+import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.NodeDuty;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.NodeState;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.StatfsReply;
+import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+
+/**
+ * The status and the orders of administrators go by what nodes answer and by what can be placed.
+ */
+final class NodeHealthTest {
+    private static final long GIB = 1L << 30;
+
+    @TempDir Path directory;
+
+    private final List<IdleNode> ports = new ArrayList<>();
+    private final List<RpcClient> links = new ArrayList<>();
+    private TestServer server;
+    private TestServer.Mount mount;
+    private RpcClient admin;
+    private int files;
+
+    @BeforeEach
+    void start() throws IOException {
+        server = new TestServer(directory);
+        mount = server.mount("a");
+        admin = server.connect("admin", Role.ADMIN);
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        server.close();
+        ports.forEach(IdleNode::close);
+    }
+
+    /** Adds empty nodes with disks of these sizes. */
+    private void add(long... gibs) throws IOException {
+        for (long gib : gibs) {
+            int number = ports.size() + 1;
+            String name = "node" + number;
+            ports.add(new IdleNode(server.authority().issue(name, Role.NODE, List.of())));
+            links.add(server.connect(name, Role.NODE));
+            var request =
+                    TestServer.registration(name, number, 1, false)
+                            .setPort(ports.getLast().port())
+                            .setTotalBytes(gib * GIB)
+                            .setFreeBytes(gib * GIB)
+                            .build();
+            var _ =
+                    TestServer.call(
+                            links.getLast(),
+                            RpcMethod.REGISTER_NODE,
+                            request,
+                            RegisterNodeReply.parser());
+        }
+    }
+
+    private void report(int node, HeartbeatRequest.Builder request) {
+        var _ =
+                TestServer.call(
+                        links.get(node - 1),
+                        RpcMethod.HEARTBEAT,
+                        request.setNode(node).setStart(1).build(),
+                        HeartbeatReply.parser());
+    }
+
+    private static HeartbeatRequest.Builder disk(long totalBytes, long freeBytes) {
+        return HeartbeatRequest.newBuilder().setTotalBytes(totalBytes).setFreeBytes(freeBytes);
+    }
+
+    private Layout newChunk() {
+        long file = mount.create(mount.root, "f" + files++).getInode().getInode();
+        return mount.layout(file, 0, true, 0);
+    }
+
+    private StatusReply status() {
+        return TestServer.call(
+                admin, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+    }
+
+    private List<String> problems() {
+        return new ClusterHealth(status()).attention();
+    }
+
+    private void await(int seconds, Predicate<StatusReply> condition) {
+        Awaitility.await().atMost(Duration.ofSeconds(seconds)).until(this::status, condition);
+    }
+
+    private static Predicate<StatusReply> hasProblem(String text) {
+        return status -> new ClusterHealth(status).attention().toString().contains(text);
+    }
+
+    private NodeReply order(String node, NodeDuty duty) {
+        var request =
+                ChangeNodeRequest.newBuilder()
+                        .setNode(node)
+                        .setDuty(duty)
+                        .setMaintenanceMs(3_600_000);
+        return TestServer.call(admin, RpcMethod.CHANGE_NODE, request.build(), NodeReply.parser());
+    }
+
+    private NodeReply remove(String node) {
+        var request = RemoveNodeRequest.newBuilder().setNode(node).build();
+        return TestServer.call(admin, RpcMethod.REMOVE_NODE, request, NodeReply.parser());
+    }
+
+    private static void assertRefused(NodeReply reply, String why) {
+        assertEquals(Errno.EBUSY.number(), reply.getErrno(), reply::toString);
+        assertTrue(reply.getMessage().contains(why), reply.getMessage());
+    }
+
+    private long freeBytes() {
+        var request = StatfsRequest.newBuilder().setSession(mount.session).build();
+        return mount.ask(RpcMethod.STATFS, request, StatfsReply.parser()).getFreeBytes();
+    }
+
+    @Test
+    void aNodeIsNotUpOnceItsConnectionIsClosed() throws IOException {
+        add(8, 8, 8);
+        await(5, status -> new ClusterHealth(status).isHealthy());
+        links.getFirst().close();
+        // Its last heartbeat counts for 30 s.
+        await(5, status -> status.getNodes(0).getState() == NodeState.SILENT);
+        assertFalse(new ClusterHealth(status()).isHealthy());
+    }
+
+    @Test
+    void aClosedPortIsNamedUntilItIsOpen() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        int port = ports.getLast().port();
+        ports.getLast().closePort();
+        await(15, hasProblem("(node3) cannot be reached at 127.0.0.1:" + port));
+        await(10, hasProblem("1 of 1 chunks have 2 of 3 replicas"));
+        ports.getLast().openPort(port);
+        await(10, status -> status.getNodes(2).getState() == NodeState.UP);
+        assertTrue(status().getNodes(2).getCatchingUp());
+    }
+
+    @Test
+    void aComparisonWithoutAnswersIsNotDone() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        // The first comparison is due after 10 s, and looks again for 5 s.
+        await(25, hasProblem("3 replicas could not be compared or repaired"));
+    }
+
+    @Test
+    void aDrainWithoutATargetIsRefused() throws IOException {
+        add(8, 8, 8);
+        assertRefused(order("node1", NodeDuty.DRAINED), "add a node");
+        assertEquals(0, newChunk().getErrno());
+        add(0);
+        assertRefused(order("node1", NodeDuty.DRAINED), "add a node");
+        assertEquals(NodeState.UP, status().getNodes(0).getState());
+        report(4, disk(8 * GIB, 8 * GIB));
+        assertEquals(0, order("node1", NodeDuty.DRAINED).getErrno());
+    }
+
+    @Test
+    void aNodeWithABadDiskIsTheLastChoiceForNewChunks() throws IOException {
+        add(8, 8, 8);
+        report(1, disk(8 * GIB, 8 * GIB).setDiskFailing(true).setDiskErrors(10));
+        assertEquals(NodeState.DRAINING, status().getNodes(0).getState());
+        assertEquals(0, newChunk().getErrno());
+        add(1);
+        for (int i = 0; i < 5; i++) {
+            assertTrue(newChunk().getReplicasList().stream().noneMatch(r -> r.getNode() == 1));
+        }
+    }
+
+    /** As after a power cut: no connection is closed, and no heartbeat is overdue yet. */
+    @Test
+    void noOrderTakesTheMajorityJustAfterAnotherNodeDied() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        add(8);
+        ports.get(1).closePort();
+        assertRefused(remove("node1"), "1 of its 1 chunks could not be used");
+        assertRefused(order("node1", NodeDuty.MAINTAINED), "1 of its 1 chunks could not be used");
+        assertEquals(0, order("node2", NodeDuty.MAINTAINED).getErrno());
+    }
+
+    @Test
+    void twoOfThreeNodesAreNotUnderMaintenanceAtOnce() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, order("node1", NodeDuty.MAINTAINED).getErrno());
+        assertRefused(order("node2", NodeDuty.MAINTAINED), "no new file");
+        assertEquals(0, order("node1", NodeDuty.MAINTAINED).getErrno(), "it lasts longer");
+    }
+
+    @Test
+    void theLastNodesThatNewFilesNeedAreNotRemoved() throws IOException {
+        add(8, 8, 8);
+        assertRefused(remove("node1"), "add a node");
+        assertEquals(0, newChunk().getErrno());
+        add(8);
+        assertEquals(1, remove("node1").getChunks(), "the others are a majority");
+    }
+
+    @Test
+    void aNumberIsNoName() throws IOException {
+        add(8, 8, 8, 8);
+        NodeReply reply = remove("1");
+        assertEquals(Errno.ENOENT.number(), reply.getErrno());
+        assertTrue(reply.getMessage().contains("--id 1"), reply.getMessage());
+    }
+
+    @Test
+    void freeSpaceIsWhatCanBePlaced() throws IOException {
+        add(1, 100, 100);
+        assertEquals(GIB - (64 << 20), freeBytes());
+        report(1, disk(GIB, GIB / 8));
+        report(2, disk(100 * GIB, 99 * GIB));
+        assertTrue(problems().toString().contains("less than 10 %"), problems()::toString);
+        report(1, disk(GIB, 1 << 20));
+        assertEquals(Errno.ENOSPC.number(), newChunk().getErrno());
+        assertEquals(0, freeBytes());
+        assertTrue(problems().toString().contains("no new file"), problems()::toString);
+    }
+
+    @Test
+    void tooFewNodesAreNotHealthy() throws IOException {
+        add(8, 8);
+        await(5, hasProblem("no new file can be written in volume main"));
+    }
+}
