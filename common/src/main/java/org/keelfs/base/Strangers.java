@@ -36,14 +36,14 @@ public final class Strangers<C> {
             return null;
         }
         int most = Collections.max(counts.values());
-        C oldest =
-                addresses.entrySet().stream()
-                        .filter(each -> counts.getOrDefault(each.getValue(), 0) == most)
-                        .findFirst()
-                        .orElseThrow()
-                        .getKey();
-        remove(oldest);
-        return oldest;
+        for (Map.Entry<C, String> each : addresses.entrySet()) {
+            if (counts.getOrDefault(each.getValue(), 0) == most) {
+                C oldest = each.getKey();
+                remove(oldest);
+                return oldest;
+            }
+        }
+        return null;
     }
 
     /** The connection has ended, or its caller is known now. */
