@@ -3,6 +3,7 @@ package org.keelfs.report;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import org.keelfs.base.Endpoints;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsStatus;
@@ -184,7 +185,7 @@ public record ClusterReport(
         return new Node(
                 node.getNode(),
                 node.getName(),
-                node.getHost() + ":" + node.getPort(),
+                Endpoints.of(node.getHost(), node.getPort()),
                 node.getRack(),
                 node.getState().name().toLowerCase(java.util.Locale.ROOT).replace('_', '-'),
                 node.getSilentMs() / 1e3,

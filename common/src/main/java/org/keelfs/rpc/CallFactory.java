@@ -68,12 +68,12 @@ final class CallFactory {
                             RpcStatus.BUSY,
                             method + " to " + peer + ": " + before + " bytes are unanswered"));
         }
-        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeout);
+
         var call =
                 new RpcCall(
                         header.getId(),
                         method,
-                        deadlineNs,
+                        TimeUnit.MILLISECONDS.toNanos(timeout),
                         loop,
                         peer,
                         bytesInFlight,

@@ -8,6 +8,7 @@ import java.net.NoRouteToHostException;
 import java.nio.channels.ClosedChannelException;
 import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertificateException;
+import java.security.cert.CertificateNotYetValidException;
 import java.util.Locale;
 import javax.net.ssl.SSLException;
 import org.keelfs.wire.GarbledFrameException;
@@ -29,11 +30,11 @@ final class ChannelFailures {
 
     /**
      * Whether the two sides refuse each other's certificate. Another attempt does not change that.
-     * A connection that broke during TLS does not count.
+     * A connection that broke during TLS does not count, nor does a clock that is behind.
      */
     static boolean isAboutCertificates(Throwable failure) {
         Throwable root = rootOf(failure);
-        if (!(root instanceof SSLException)) {
+        if (!(root instanceof SSLException) || isNotValidYet(root)) {
             return false;
         }
         for (Throwable t = root; t != null; t = t.getCause()) {
@@ -43,6 +44,15 @@ final class ChannelFailures {
         }
         String message = String.valueOf(root.getMessage()).toLowerCase(Locale.ROOT);
         return message.contains("alert") || message.contains("certificate");
+    }
+
+    private static boolean isNotValidYet(Throwable failure) {
+        for (Throwable t = failure; t != null; t = t.getCause()) {
+            if (t instanceof CertificateNotYetValidException) {
+                return true;
+            }
+        }
+        return false;
     }
 
     static String describe(Throwable failure) {

@@ -35,6 +35,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
      */
     private static final int GROWTH = 20;
 
+    private final FrameProgress progress = new FrameProgress();
     private final BufferPool pool;
     private final FairBudget unfinished;
 
@@ -47,14 +48,20 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private boolean readSinceAsked;
     private int checksOfFrame;
     private boolean skipping;
+    private Runnable onProgress = () -> {};
 
     FrameDecoder(BufferPool pool, FairBudget unfinished) {
         this.pool = pool;
         this.unfinished = unfinished;
     }
 
-    /** Allows frames of every length that {@link FrameCodec} allows. */
-    void onGreeted(String subject) {
+    /**
+     * Allows frames of every length that {@link FrameCodec} allows.
+     *
+     * @param onProgress runs a few times a second while a frame arrives slowly
+     */
+    void onGreeted(String subject, Runnable onProgress) {
+        this.onProgress = onProgress;
         peer = subject;
     }
 
@@ -71,8 +78,8 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     }
 
     /**
-     * How often this method was called since the present frame began to arrive. 0 when no frame is
-     * incomplete.
+     * How often this method was called since the present frame began or last made progress. 0 when
+     * no frame is incomplete.
      */
     int countCheckOfFrame() {
         return lengthBytesSeen == 0 ? 0 : ++checksOfFrame;
@@ -83,6 +90,10 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
         readSinceAsked = true;
         var in = (ByteBuf) message;
         try {
+            if (partial != null && !skipping && progress.add(in.readableBytes())) {
+                checksOfFrame = 0;
+                onProgress.run();
+            }
             while (in.isReadable() && !skipping) {
                 ByteBuf frame = next(ctx, in);
                 if (frame != null) {
@@ -114,6 +125,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
             if (in.readableBytes() >= length) {
                 return finish(in.readRetainedSlice(length));
             }
+            progress.begin();
         }
         while (in.isReadable()) {
             ByteBuf memory = partial;

@@ -110,6 +110,11 @@ final class IncomingCall implements RpcRequest {
     }
 
     @Override
+    public void tellProgress() {
+        link.tellProgress(id);
+    }
+
+    @Override
     public boolean isCancelled() {
         return cancelled;
     }

@@ -19,6 +19,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -45,10 +46,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     /** Checks without any received byte after which the peer counts as dead. */
     private static final int SILENT_CHECKS_MAX = 3;
 
-    /**
-     * Checks within which a frame must arrive, a minute by default. The longest frame needs half a
-     * megabit a second for that.
-     */
+    /** Checks within which an incomplete frame must make progress, a minute by default. */
     private static final int FRAME_CHECKS_MAX = 20;
 
     /**
@@ -75,6 +73,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
 
     private final CallFactory outgoing;
     private final AtomicLong replyBytes = new AtomicLong();
+    private final ProgressMark progress = new ProgressMark();
+    private final ProgressMark progressOfProcess;
 
     /** Frames to write. A supplier returns null if its caller has given up. */
     private final ArrayDeque<Supplier<@Nullable EncodedFrame>> ready = new ArrayDeque<>();
@@ -109,7 +109,8 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         this.log = transport.peerLog();
         this.budgets = transport.budgets();
         this.checked = transport.checks(identity.role());
-        decoder.onGreeted(identity.subject());
+        this.progressOfProcess = transport.progressMark();
+        decoder.onGreeted(identity.subject(), this::onSlowFrame);
         transport.revocations().onUp(this);
     }
 
@@ -126,6 +127,15 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     /** {@link RpcTransport#checks}. */
     boolean isChecked() {
         return checked;
+    }
+
+    /** Of long frames, in either direction. */
+    TransferProgress progress() {
+        return progress;
+    }
+
+    void tellProgress(long id) {
+        onLoop(() -> sendProgress(id));
     }
 
     boolean isClosed() {
@@ -312,6 +322,13 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         sendControl(RpcHeader.newBuilder().setKind(RpcHeader.Kind.CANCEL).setId(id).build());
     }
 
+    /** Left out while other frames wait. The peer then sees those arrive, or reads nothing. */
+    private void sendProgress(long id) {
+        if (ready.isEmpty()) {
+            sendControl(RpcHeader.newBuilder().setKind(RpcHeader.Kind.PROGRESS).setId(id).build());
+        }
+    }
+
     private void sendControl(RpcHeader header) {
         if (!closed) {
             EncodedFrame frame = EncodedFrame.of(allocator(), header);
@@ -346,6 +363,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             case REQUEST -> onRequest(bytes, frame);
             case REPLY -> onReply(bytes, frame);
             case CANCEL -> onCancel(header.getId());
+            case PROGRESS -> onProgress(header.getId());
             case PING -> {} // These frames have no content. Their arrival is enough.
             case HELLO, NONE, UNRECOGNIZED ->
                     throw new GarbledFrameException(
@@ -452,6 +470,22 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             throw new GarbledFrameException("reply with status " + status);
         }
         call.fail(RpcStatus.values()[status], FrameCodec.errorOf(header));
+    }
+
+    /** Only the receiver sees a frame move: the sender's socket takes megabytes at once. */
+    private void onSlowFrame() {
+        onProgress(0);
+        sendProgress(0);
+    }
+
+    private void onProgress(long id) {
+        RpcCall call = calls.get(id);
+        if (call != null) {
+            call.onProgress();
+        } else if (id == 0) {
+            progress.note();
+            progressOfProcess.note();
+        }
     }
 
     private void onCancel(long id) {

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.keelfs.base.Endpoints;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 
 /** The connections to one peer. Thread-safe. */
@@ -22,7 +24,7 @@ final class PeerPool implements RpcClient {
             int connections,
             RpcHandler incoming) {
         this.transport = transport;
-        this.address = host + ":" + port;
+        this.address = Endpoints.of(host, port);
         this.slots = new PeerSlot[connections];
         for (int i = 0; i < connections; i++) {
             slots[i] =
@@ -71,6 +73,17 @@ final class PeerPool implements RpcClient {
             }
         }
         return false;
+    }
+
+    @Override
+    public TransferProgress progress() {
+        return () -> {
+            long idleNs = Long.MAX_VALUE;
+            for (PeerSlot slot : slots) {
+                idleNs = Math.min(idleNs, slot.progress().idleNs());
+            }
+            return idleNs;
+        };
     }
 
     @Override

@@ -15,6 +15,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.tls.PeerIdentity;
 import org.slf4j.Logger;
@@ -71,13 +73,18 @@ final class PeerSlot {
         this.port = port;
         this.expected = expected;
         this.incoming = incoming;
-        this.outgoing = new CallFactory(transport, loop, host + ":" + port);
+        this.outgoing = new CallFactory(transport, loop, Endpoints.of(host, port));
     }
 
     // ---- any thread ----
 
     long bytesInFlight() {
         return outgoing.bytesInFlight();
+    }
+
+    TransferProgress progress() {
+        Link current = link;
+        return current == null ? TransferProgress.NONE : current.progress();
     }
 
     boolean isConnected() {
@@ -224,7 +231,7 @@ final class PeerSlot {
             return;
         }
         if (lastFailure != null) {
-            LOG.info("{}:{} is reachable again", host, port);
+            LOG.info("{} is reachable again", Endpoints.of(host, port));
         }
         lastFailure = null;
         attempt = null;
@@ -257,7 +264,7 @@ final class PeerSlot {
         if (lastFailure == null
                 || !reason.equals(lastFailure.reason)
                 || level != lastFailure.level) {
-            LOG.atLevel(level).log("cannot connect to {}:{}: {}", host, port, reason);
+            LOG.atLevel(level).log("cannot connect to {}: {}", Endpoints.of(host, port), reason);
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
         long retryNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures));

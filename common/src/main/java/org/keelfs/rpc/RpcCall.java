@@ -14,9 +14,13 @@ import org.jspecify.annotations.Nullable;
  * future: any thread may cancel it.
  */
 final class RpcCall {
+    /** Progress moves a deadline by this much at most, so no peer can hold a call for ever. */
+    private static final long EXTENSION_MAX_NS = TimeUnit.MINUTES.toNanos(30);
+
     private final long id;
     private final RpcMethod method;
-    private final long deadlineNs;
+    private final long timeoutNs;
+    private final long beganNs = System.nanoTime();
     private final EventLoop loop;
     private final String peer;
     private final AtomicLong bytesInFlight;
@@ -29,6 +33,9 @@ final class RpcCall {
     private @Nullable Future<?> timeout;
     private boolean settled;
 
+    /** When the call began, or the peer last said that it works on it. */
+    private long progressNs = beganNs;
+
     /**
      * @param bytesInFlight counter of unanswered bytes; this call's bytes are added already and
      *     taken off at its end
@@ -38,7 +45,7 @@ final class RpcCall {
     RpcCall(
             long id,
             RpcMethod method,
-            long deadlineNs,
+            long timeoutNs,
             EventLoop loop,
             String peer,
             AtomicLong bytesInFlight,
@@ -47,7 +54,7 @@ final class RpcCall {
         this.id = id;
         this.onReply = onReply;
         this.method = method;
-        this.deadlineNs = deadlineNs;
+        this.timeoutNs = timeoutNs;
         this.loop = loop;
         this.peer = peer;
         this.bytesInFlight = bytesInFlight;
@@ -103,15 +110,35 @@ final class RpcCall {
         }
     }
 
-    /** From now on the call ends at its deadline. */
+    /** The peer still works on this call. */
+    void onProgress() {
+        progressNs = System.nanoTime();
+    }
+
+    /** From now on the call ends after a timeout without progress. */
     void watch() {
         if (timeout == null) {
-            timeout =
-                    loop.schedule(
-                            () -> fail(RpcStatus.DEADLINE, "no answer in time"),
-                            deadlineNs - System.nanoTime(),
-                            TimeUnit.NANOSECONDS);
+            timeout = loop.schedule(this::onTimeout, leftNs(), TimeUnit.NANOSECONDS);
         }
+    }
+
+    private void onTimeout() {
+        timeout = null;
+        if (leftNs() > 0) {
+            watch();
+        } else {
+            fail(RpcStatus.DEADLINE, "no answer in time");
+        }
+    }
+
+    /** Any slow frame of the connection counts: request or reply may wait behind it. */
+    private long leftNs() {
+        long nowNs = System.nanoTime();
+        long idleNs = nowNs - progressNs;
+        if (link != null) {
+            idleNs = Math.min(idleNs, link.progress().idleNs());
+        }
+        return timeoutNs - Math.max(idleNs, nowNs - beganNs - EXTENSION_MAX_NS);
     }
 
     private void onCancel() {

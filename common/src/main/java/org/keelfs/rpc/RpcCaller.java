@@ -18,7 +18,8 @@ public interface RpcCaller {
      * @param body of the type that {@link RpcMethod} names
      * @param payload sent behind the body, one piece after another, without a copy; the call takes
      *     over one count of each, also when it fails
-     * @param timeoutMs from now; the peer learns it too
+     * @param timeoutMs from now, and anew from each progress of the connection; the peer learns it
+     *     too
      */
     CompletableFuture<RpcReply> call(
             RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs);

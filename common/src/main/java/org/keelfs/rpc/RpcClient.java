@@ -1,5 +1,7 @@
 package org.keelfs.rpc;
 
+import org.keelfs.base.TransferProgress;
+
 /**
  * A pool of connections to one peer. The pool connects for the first call, and again after a
  * connection broke. Calls wait while the pool connects. When that fails, they end UNREACHABLE, or
@@ -12,6 +14,11 @@ public interface RpcClient extends RpcCaller, AutoCloseable {
 
     /** Whether at least one connection is up now. */
     boolean isConnected();
+
+    /** Of the connections to this peer. */
+    default TransferProgress progress() {
+        return TransferProgress.NONE;
+    }
 
     /** Ends the connections. Unanswered calls end UNREACHABLE. */
     @Override

@@ -45,6 +45,9 @@ public interface RpcRequest {
     /** Whether the caller cancelled or disconnected. A long handler asks now and then. */
     boolean isCancelled();
 
+    /** Tells the caller that the work goes on. The timeout of its call begins again. */
+    default void tellProgress() {}
+
     /** Answers OK. Takes over one count of each payload piece. */
     void reply(MessageLite body, List<PayloadBuffer> payload);
 

@@ -31,6 +31,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -90,6 +91,7 @@ public final class RpcTransport implements AutoCloseable {
 
     private final RpcConfig config;
     private final RpcStatistics statistics = new RpcStatistics();
+    private final ProgressMark progress = new ProgressMark();
     private volatile TlsContexts tls;
     private volatile long certificateUntilMs;
     private final ByteBufAllocator allocator;
@@ -231,6 +233,15 @@ public final class RpcTransport implements AutoCloseable {
 
     Revocations revocations() {
         return revocations;
+    }
+
+    /** Of all connections together. */
+    public TransferProgress progress() {
+        return progress;
+    }
+
+    ProgressMark progressMark() {
+        return progress;
     }
 
     /** Counters of this transport, for metrics. */

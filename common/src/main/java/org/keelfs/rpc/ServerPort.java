@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
 
 /** A port that listens, and its connections. Thread-safe. */
 final class ServerPort implements RpcServer {
@@ -23,10 +24,10 @@ final class ServerPort implements RpcServer {
             // One exception type for all failures of the transport: the command line recognises it.
             var failure =
                     new BindException(
-                            "cannot listen on %s:%d: %s"
+                            "cannot listen on %s: %s"
                                     .formatted(
-                                            address.getHostString(),
-                                            address.getPort(),
+                                            Endpoints.of(
+                                                    address.getHostString(), address.getPort()),
                                             reason(bound.cause())));
             failure.initCause(bound.cause());
             throw failure;

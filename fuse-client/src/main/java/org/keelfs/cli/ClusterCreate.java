@@ -40,7 +40,8 @@ final class ClusterCreate implements Callable<Integer> {
     @Option(
             names = "--host",
             paramLabel = "ADDRESS",
-            description = "Address of this machine for others; default: that of the default route.")
+            description =
+                    "Address of this machine for others, IPv4 or IPv6; default: that of the default route.")
     @Nullable String host;
 
     @Option(
@@ -90,6 +91,9 @@ final class ClusterCreate implements Callable<Integer> {
                 || clients < 0) {
             throw new CliException(
                     ExitCode.USAGE, "ports are 1 to 65534, replicas 1 to 7, invitations 0 or more");
+        }
+        if (host != null) {
+            host = ThisMachine.own(host);
         }
         ClusterCommand.requireDirectories(options.disks);
         try (Services services = options.services()) {

@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import org.keelfs.base.Endpoints;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -184,12 +185,14 @@ final class ClusterJoin implements Callable<Integer> {
             if (!reply.getRefused().isEmpty()) {
                 throw new CliException(ExitCode.REFUSED, reply.getRefused());
             }
-            return new Admitted(reply, connection.ownAddress().getHostAddress());
+            return new Admitted(reply, ThisMachine.lasting(connection.ownAddress()));
         } catch (ConnectException | SocketTimeoutException e) {
             throw new CliException(
                     ExitCode.UNREACHABLE,
-                    "%s:%d does not answer: %s"
-                            .formatted(invitation.host(), invitation.port(), e.getMessage()));
+                    "%s does not answer: %s"
+                            .formatted(
+                                    Endpoints.of(invitation.host(), invitation.port()),
+                                    e.getMessage()));
         }
     }
 

@@ -1,6 +1,7 @@
 package org.keelfs.cli;
 
 import java.util.concurrent.Callable;
+import org.keelfs.base.Endpoints;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -25,7 +26,7 @@ final class DashboardCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         try (var server = admin.connect()) {
             DashboardReply reply = server.dashboard();
-            String address = server.host() + ":" + reply.getPort();
+            String address = Endpoints.of(server.host(), reply.getPort());
             if (!metrics) {
                 System.out.println("https://" + address + "/login?token=" + reply.getToken());
             } else {

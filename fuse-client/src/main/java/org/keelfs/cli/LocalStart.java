@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import org.keelfs.base.Endpoints;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.rpc.RpcException;
@@ -191,7 +192,7 @@ final class LocalStart {
         servers.addAll(cluster.files().names("node"));
         for (String name : servers) {
             String port = PartFiles.setting(cluster.places().config(name), "port");
-            String at = cluster.address(name) + ":" + port;
+            String at = Endpoints.of(cluster.address(name), String.valueOf(port));
             System.out.printf(line, name, process(name), at, parts.log(name));
         }
         for (int i = 1; i <= size.mounts(); i++) {

@@ -11,6 +11,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.BootWaits;
 import org.keelfs.config.DaemonProcess;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,6 +57,7 @@ final class MountCommand implements Callable<Integer> {
         Path mountPoint = mountPoint();
         MountConfig concluded = settings(mountPoint).conclude();
         openAllJars();
+        BootWaits.awaitClock(concluded.cert());
         return Mount.run(
                 concluded,
                 mountPoint,

@@ -1,6 +1,7 @@
 package org.keelfs.cli;
 
 import java.util.concurrent.Callable;
+import org.keelfs.base.Endpoints;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
@@ -107,7 +108,7 @@ final class StatusCommand implements Callable<Integer> {
                     "%-4d %-12s %-21s %-10s %-16s %10s %10s %8d %12s%n",
                     node.getNode(),
                     node.getName(),
-                    node.getHost() + ":" + node.getPort(),
+                    Endpoints.of(node.getHost(), node.getPort()),
                     node.getRack().isEmpty() ? "-" : node.getRack(),
                     ClusterHealth.state(node),
                     Units.bytes(node.getFreeBytes()),

@@ -2,6 +2,7 @@ package org.keelfs.metadata;
 
 import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;
+import org.keelfs.config.BootWaits;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Daemon;
 import org.keelfs.config.DaemonProcess;
@@ -29,6 +30,7 @@ public final class MetadataServer implements Daemon {
     @Override
     public int run(Path file) throws Exception {
         MetadataConfig config = ConfigFile.load(file, MetadataConfig.class);
+        BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         CountDownLatch stop = new CountDownLatch(1);

@@ -113,7 +113,7 @@ final class MetadataService implements RpcHandler {
             }
             case RENEW -> {
                 var request = rpc.decode(RenewRequest.parser());
-                yield () -> sessionService.renew(rpc, session(rpc, request.getSession()), request);
+                yield () -> sessionService.renew(rpc, renewed(rpc, request), request);
             }
             case CLOSE_SESSION -> {
                 var request = rpc.decode(CloseSessionRequest.parser());
@@ -184,6 +184,12 @@ final class MetadataService implements RpcHandler {
                     throw new RpcException(
                             RpcStatus.REFUSED, "a metadata server takes no " + rpc.method());
         };
+    }
+
+    /** A renewal over a second connection must not draw the recalls to it. */
+    private Session renewed(RpcRequest rpc, RenewRequest request) {
+        long id = request.getSession();
+        return request.getAside() ? sessions.require(id, rpc.peer()) : session(rpc, id);
     }
 
     private Session session(RpcRequest rpc, long id) {

@@ -7,6 +7,7 @@ import java.util.concurrent.Executor;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Endpoints;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.gc.Garbage;
@@ -173,11 +174,10 @@ final class NodeService {
                     row.name());
         }
         LOG.info(
-                "Storage node {} ('{}') is at {}:{}, rack {}, machine {}",
+                "Storage node {} ('{}') is at {}, rack {}, machine {}",
                 row.id(),
                 row.name(),
-                row.host(),
-                row.port(),
+                Endpoints.of(row.host(), row.port()),
                 row.rack(),
                 row.machine());
     }
@@ -206,7 +206,8 @@ final class NodeService {
         NodeRow row = known.row();
         if (request.getStart() != row.lastStart()) {
             String reason =
-                    "another process serves this store at %s:%d".formatted(row.host(), row.port());
+                    "another process serves this store at %s"
+                            .formatted(Endpoints.of(row.host(), row.port()));
             LOG.warn("{} ('{}') is told to stop: {}", id, row.name(), reason);
             rpc.reply(reply.setRefused(reason).build());
             return;

@@ -6,6 +6,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
+import org.keelfs.config.BootWaits;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.Daemon;
 import org.keelfs.config.DaemonProcess;
@@ -41,6 +42,7 @@ public final class StorageNode implements Daemon {
     @Override
     public int run(Path configFile) throws Exception {
         var config = ConfigFile.load(configFile, StorageNodeConfig.class);
+        BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         var stop = new CountDownLatch(1);

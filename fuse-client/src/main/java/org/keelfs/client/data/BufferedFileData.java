@@ -19,6 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
@@ -88,6 +89,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.config = config;
         this.io = io;
         var pool = new FramePool(config.framesMax());
+        this.room = new Semaphore(config.dirtyFramesMax(), true);
+        this.statistics = new DataStatistics(pool, room, config.dirtyFramesMax());
         this.parts =
                 new DataParts(
                         io,
@@ -98,9 +101,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                         new RunSplitter(config.chunkBytes()),
                         workers,
                         new BufferPool("encrypted runs", CIPHERTEXT_BYTES_MAX),
-                        (config.operationTimeoutMs() + GRACE_MS) * 1_000_000);
-        this.room = new Semaphore(config.dirtyFramesMax(), true);
-        this.statistics = new DataStatistics(pool, room, config.dirtyFramesMax());
+                        new DirtyLimit(
+                                config, statistics::dirtyBytes, io.progress(), System::nanoTime),
+                        new Deadlines(config.operationTimeoutMs() + GRACE_MS, io.progress()));
+
         int aheadRuns = (int) ((config.cleanBytesMax() / 4) >> 20);
         this.fetcher = new Fetcher(parts, Math.max(1, aheadRuns));
         this.readAhead =
@@ -198,8 +202,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         }
     }
 
-    private static void checkDeadline(long deadlineNs, FilePages file) {
-        if (System.nanoTime() - deadlineNs >= 0) {
+    private void checkDeadline(long deadlineNs, FilePages file) {
+        if (parts.deadlines().isOver(deadlineNs)) {
             throw new FsException(Errno.EIO, "reading " + file.inode + " took too long");
         }
     }
@@ -545,6 +549,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     private void onTick() {
         flusher.onTick();
+        parts.dirtyLimit().onTick();
+        if (!dirtyFiles.isEmpty() && io.progress().isUnderWay()) {
+            statistics.onSlowWriteBack();
+        }
         bound();
         parts.cache().bound();
         long framesBytes = (long) parts.pool().residentCount() * RunSplitter.SECTOR;

@@ -15,16 +15,18 @@ final class ChunkMap {
     static final int CHUNKS_MAX = 256;
 
     private final ChunkIo io;
+    private final Waits waits;
     private final RunSplitter splitter;
 
     ChunkMap(DataParts parts) {
         this.io = parts.io();
+        this.waits = parts.waits();
         this.splitter = parts.splitter();
     }
 
     /** At most {@link #CHUNKS_MAX} indexes from this one on. A shorter list ends the file. */
     List<Long> find(InodeId inode, long fromIndex, long deadlineNs) {
-        return Waits.await(io.find(inode, fromIndex, CHUNKS_MAX), deadlineNs, "map of " + inode);
+        return waits.await(io.find(inode, fromIndex, CHUNKS_MAX), deadlineNs, "map of " + inode);
     }
 
     /** The places {@code [from, end)} that may lie in chunks, ascending. */

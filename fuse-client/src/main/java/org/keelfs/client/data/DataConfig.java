@@ -7,6 +7,7 @@ import org.keelfs.model.SectorRun;
  *
  * @param chunkBytes of the volume; a multiple of 1 MiB
  * @param dirtyBytesMax bytes that wait for write-back; above it writers wait
+ * @param dirtyBytesFirst the same until the line has shown its rate; see {@link DirtyLimit}
  * @param cleanBytesMax further bytes for clean decrypted sectors; see {@link #framesBeside}
  * @param dirtyAgeMs age at which dirty bytes are sent, so that they are durable within 5 s
  * @param readAheadBytesMax of one sequential reader
@@ -15,10 +16,14 @@ import org.keelfs.model.SectorRun;
 public record DataConfig(
         int chunkBytes,
         long dirtyBytesMax,
+        long dirtyBytesFirst,
         long cleanBytesMax,
         long dirtyAgeMs,
         long readAheadBytesMax,
         long operationTimeoutMs) {
+    /** Usual value of {@link #dirtyBytesFirst}. Three replicas of it take 25 s at 2 Mbit/s. */
+    public static final long DIRTY_BYTES_FIRST = 2L << 20;
+
     /** Usual value of {@link #readAheadBytesMax}. */
     public static final long READ_AHEAD_BYTES_MAX = 8L << 20;
 
@@ -37,6 +42,24 @@ public record DataConfig(
         if (dirtyBytesMax < 4 << 20 || cleanBytesMax < 4 << 20) {
             throw new IllegalArgumentException("buffer and cache need 4 MiB each at least");
         }
+    }
+
+    /** With the whole buffer from the start. */
+    public DataConfig(
+            int chunkBytes,
+            long dirtyBytesMax,
+            long cleanBytesMax,
+            long dirtyAgeMs,
+            long readAheadBytesMax,
+            long operationTimeoutMs) {
+        this(
+                chunkBytes,
+                dirtyBytesMax,
+                dirtyBytesMax,
+                cleanBytesMax,
+                dirtyAgeMs,
+                readAheadBytesMax,
+                operationTimeoutMs);
     }
 
     int dirtyFramesMax() {

@@ -1,6 +1,7 @@
 package org.keelfs.client.data;
 
 import java.util.concurrent.Executor;
+import org.keelfs.base.Deadlines;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.crypto.SectorCipher;
@@ -10,7 +11,7 @@ import org.keelfs.crypto.SectorCipher;
  *
  * @param workers run decryption for read-ahead and write-back; their tasks may wait
  * @param ciphertexts buffers of encrypted runs
- * @param timeoutNs of an operation
+ * @param deadlines of operations
  */
 record DataParts(
         ChunkIo io,
@@ -21,4 +22,14 @@ record DataParts(
         RunSplitter splitter,
         Executor workers,
         BufferPool ciphertexts,
-        long timeoutNs) {}
+        DirtyLimit dirtyLimit,
+        Deadlines deadlines) {
+    /** The timeout of an operation. */
+    long timeoutNs() {
+        return deadlines.timeoutMs() * 1_000_000;
+    }
+
+    Waits waits() {
+        return new Waits(deadlines);
+    }
+}

@@ -23,11 +23,13 @@ final class DataSeeker {
      */
 
     private final ChunkIo io;
+    private final Waits waits;
     private final RunSplitter splitter;
     private final ChunkMap chunks;
 
     DataSeeker(DataParts parts, ChunkMap chunks) {
         this.io = parts.io();
+        this.waits = parts.waits();
         this.splitter = parts.splitter();
         this.chunks = chunks;
     }
@@ -128,7 +130,7 @@ final class DataSeeker {
     private List<WantAnswer> open(
             FilePages file, List<Long> indexes, ChunkIo.Use use, long deadlineNs) {
         List<Want> wants = indexes.stream().map(i -> Want.of(file.inode, i, use)).toList();
-        return Waits.await(io.open(wants), deadlineNs, "layouts");
+        return waits.await(io.open(wants), deadlineNs, "layouts");
     }
 
     /** Number of sectors with data in these chunks. Opens the chunks for this use. */
@@ -156,7 +158,7 @@ final class DataSeeker {
         if (chunk != null) {
             var range = new SectorRun(0, splitter.chunkSectors());
             for (StampRun stamp :
-                    Waits.await(io.stamps(chunk, range), deadlineNs, "map of " + chunk.id())) {
+                    waits.await(io.stamps(chunk, range), deadlineNs, "map of " + chunk.id())) {
                 map.set(stamp.run().first(), stamp.run().end(), !stamp.hole());
             }
         }

@@ -10,6 +10,7 @@ public final class DataStatistics {
     private final int roomMax;
     private final LongAdder hits = new LongAdder();
     private final LongAdder misses = new LongAdder();
+    private final LongAdder slowTicks = new LongAdder();
     private final LongAdder storedRuns = new LongAdder();
     private final LongAdder refusedRuns = new LongAdder();
 
@@ -36,9 +37,14 @@ public final class DataStatistics {
         return refusedRuns.sum();
     }
 
-    /** Dirty runs stored at a majority, up to 1 MiB each. */
-    public long storedRuns() {
-        return storedRuns.sum();
+    /** Dirty bytes are on their way over a narrow line, where one run may take a minute. */
+    void onSlowWriteBack() {
+        slowTicks.increment();
+    }
+
+    /** A number that grows while dirty bytes move. */
+    public long writeBackSteps() {
+        return storedRuns.sum() + slowTicks.sum();
     }
 
     /** Reads that found all bytes in memory, in pieces of up to 1 MiB. */

@@ -35,6 +35,7 @@ final class Fetcher {
     private static final int DAMAGE_RETRIES_MAX = 8;
 
     private final ChunkIo io;
+    private final Waits waits;
     private final ChunkKeys keys;
     private final SectorCipher cipher;
     private final CleanCache cache;
@@ -48,6 +49,7 @@ final class Fetcher {
 
     Fetcher(DataParts parts, int aheadRunsMax) {
         this.io = parts.io();
+        this.waits = parts.waits();
         this.keys = parts.keys();
         this.cipher = parts.cipher();
         this.cache = parts.cache();
@@ -69,7 +71,7 @@ final class Fetcher {
         List<CompletableFuture<Arrived>> arrivals = own.stream().map(this::ask).toList();
         try {
             for (int i = 0; i < own.size(); i++) {
-                Waits.awaitEnd(arrivals.get(i), deadlineNs, what);
+                waits.awaitEnd(arrivals.get(i), deadlineNs, what);
                 finish(own.get(i), arrivals.get(i));
             }
         } finally {
@@ -78,11 +80,11 @@ final class Fetcher {
             }
         }
         for (FetchOp op : own) {
-            Waits.await(op.done, deadlineNs, what);
+            waits.await(op.done, deadlineNs, what);
         }
         for (FetchOp op : others) {
             // A reader that still misses sectors after a failure fetches them itself.
-            Waits.awaitEnd(op.done, deadlineNs, what);
+            waits.awaitEnd(op.done, deadlineNs, what);
         }
     }
 
@@ -309,7 +311,7 @@ final class Fetcher {
                 values.release();
             }
             values =
-                    Waits.await(
+                    waits.await(
                             io.read(chunk, op.where.run(), bad),
                             deadlineNs,
                             "second read of " + chunk.id());

@@ -303,7 +303,7 @@ final class Flusher {
         boolean joined =
                 failure != null
                         && failure.errno() == Errno.EIO
-                        && System.nanoTime() - deadlineNs < 0
+                        && !parts.deadlines().isOver(deadlineNs)
                         && !parts.io().isInDoubt(file.inode);
         if (joined) {
             earlier = failure;
@@ -315,7 +315,7 @@ final class Flusher {
             waits.clear();
             boolean _ = collect(file, ops, waits);
             failure = sendAndAwait(ops, waits, deadlineNs);
-        } while (isOfAKilledSender(failure) && System.nanoTime() - deadlineNs < 0);
+        } while (isOfAKilledSender(failure) && !parts.deadlines().isOver(deadlineNs));
         return failure == null && file.gone ? earlier : failure;
     }
 
@@ -407,9 +407,9 @@ final class Flusher {
     }
 
     /** Waits until no sectors of these files are in flight. The pages have the failures. */
-    static void awaitIdle(Collection<FlushOp> ops, long deadlineNs) {
+    static void awaitIdle(DataParts parts, Collection<FlushOp> ops, long deadlineNs) {
         for (FlushOp op : ops) {
-            Waits.awaitEnd(op.done, deadlineNs, "write-back of " + op.file.inode);
+            parts.waits().awaitEnd(op.done, deadlineNs, "write-back of " + op.file.inode);
         }
     }
 }

@@ -164,7 +164,7 @@ final class RangeEraser {
             if (onTheirWay.isEmpty()) {
                 return;
             }
-            Flusher.awaitIdle(onTheirWay, deadlineNs);
+            Flusher.awaitIdle(parts, onTheirWay, deadlineNs);
         }
     }
 
@@ -183,7 +183,7 @@ final class RangeEraser {
                     left.stream()
                             .map(r -> Want.of(file.inode, r.chunkIndex(), ChunkIo.Use.CHANGE))
                             .toList();
-            List<WantAnswer> opened = Waits.await(io.open(wants), deadlineNs, "layouts");
+            List<WantAnswer> opened = parts.waits().await(io.open(wants), deadlineNs, "layouts");
             if (file.gone) {
                 throw new FsException(Errno.EIO, "lease of " + file.inode + " went away");
             }
@@ -210,7 +210,7 @@ final class RangeEraser {
         var again = new ArrayList<ChunkRun>();
         for (int i = 0; i < writes.size(); i++) {
             try {
-                int delta = Waits.await(writes.get(i), deadlineNs, "trim of " + file.inode);
+                int delta = parts.waits().await(writes.get(i), deadlineNs, "trim of " + file.inode);
                 addDelta(file, delta);
             } catch (FsException e) {
                 if (!(e.getCause() instanceof StaleChunkException)) {

@@ -8,8 +8,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -80,7 +80,7 @@ final class RunSender {
             WantAnswer opened;
             try {
                 var chunk = chunks.get(new ChunkOf(op.file.inode, op.where.chunkIndex()));
-                opened = Waits.await(Objects.requireNonNull(chunk), deadlineNs, "layout");
+                opened = parts.waits().await(Objects.requireNonNull(chunk), deadlineNs, "layout");
                 acquire(op);
             } catch (FsException e) {
                 end(op, e, 0);
@@ -95,7 +95,7 @@ final class RunSender {
         @Nullable FsException first = null;
         for (FlushOp op : ops) {
             try {
-                Waits.await(op.done, deadlineNs, "write-back of " + op.file.inode);
+                parts.waits().await(op.done, deadlineNs, "write-back of " + op.file.inode);
             } catch (FsException e) {
                 first = first == null ? e : first;
             }
@@ -132,8 +132,9 @@ final class RunSender {
 
     private void acquire(FlushOp op) {
         try {
-            long leftNs = op.deadlineNs - System.nanoTime();
-            if (!op.file.window.tryAcquire(op.count(), leftNs, TimeUnit.NANOSECONDS)) {
+            Deadlines.TimedWait window =
+                    (time, unit) -> op.file.window.tryAcquire(op.count(), time, unit);
+            if (!parts.deadlines().await(op.deadlineNs, window)) {
                 throw new FsException(Errno.EIO, "nodes take no more writes");
             }
         } catch (InterruptedException e) {
@@ -186,16 +187,20 @@ final class RunSender {
     }
 
     private PayloadBuffer allocate(FlushOp op) {
-        try {
-            long leftMs = (op.deadlineNs - System.nanoTime()) / 1_000_000;
-            return parts.ciphertexts()
-                    .allocate(op.count() * Payload.STORED_SECTOR_BYTES, Math.max(0, leftMs));
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-            throw new FsException(Errno.EINTR, "interrupted in write-back");
-        } catch (BudgetExceededException e) {
-            throw new FsException(
-                    Errno.EIO, "no free send buffer: the storage nodes are too slow", e);
+        while (true) {
+            try {
+                long leftMs = parts.deadlines().leftNs(op.deadlineNs) / 1_000_000;
+                return parts.ciphertexts()
+                        .allocate(op.count() * Payload.STORED_SECTOR_BYTES, Math.max(0, leftMs));
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new FsException(Errno.EINTR, "interrupted in write-back");
+            } catch (BudgetExceededException e) {
+                if (parts.deadlines().isOver(op.deadlineNs)) {
+                    throw new FsException(
+                            Errno.EIO, "no free send buffer: the storage nodes are too slow", e);
+                }
+            }
         }
     }
 
@@ -219,14 +224,14 @@ final class RunSender {
 
     private void onFailed(FlushOp op, Throwable thrown) {
         if (!(Futures.cause(thrown) instanceof StaleChunkException)
-                || System.nanoTime() - op.deadlineNs >= 0) {
+                || parts.deadlines().isOver(op.deadlineNs)) {
             finish(op, 0, Waits.failure(thrown, "write-back of " + op.file.inode));
             return;
         }
         try {
             var chunk = new ChunkOf(op.file.inode, op.where.chunkIndex());
             var opened = io.openEach(List.of(want(chunk))).getFirst();
-            write(op, Waits.await(opened, op.deadlineNs, "layout"));
+            write(op, parts.waits().await(opened, op.deadlineNs, "layout"));
         } catch (RuntimeException e) {
             finish(op, 0, Waits.failure(e, "write-back of " + op.file.inode));
         }
@@ -249,6 +254,7 @@ final class RunSender {
         room.release(cleaned);
         if (failure == null) {
             statistics.onStored();
+            parts.dirtyLimit().onStored((long) op.count() * RunSplitter.SECTOR);
             op.done.complete(null);
         } else {
             if (failure.errno() == Errno.ENOSPC) {

@@ -4,21 +4,25 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 
 /** Waits for futures on virtual threads, and converts their failures. */
 final class Waits {
-    private Waits() {}
+    private final Deadlines deadlines;
+
+    Waits(Deadlines deadlines) {
+        this.deadlines = deadlines;
+    }
 
     /** Returns the result. EINTR when interrupted, EIO at the deadline, otherwise the failure. */
-    static <T extends @org.jspecify.annotations.Nullable Object> T await(
+    <T extends @org.jspecify.annotations.Nullable Object> T await(
             Future<T> future, long deadlineNs, String what) {
         try {
-            return future.get(Math.max(0, deadlineNs - System.nanoTime()), TimeUnit.NANOSECONDS);
+            return deadlines.get(future, deadlineNs);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted: " + what);
@@ -30,7 +34,7 @@ final class Waits {
     }
 
     /** The same, but returns when the future has failed. */
-    static void awaitEnd(CompletableFuture<?> future, long deadlineNs, String what) {
+    void awaitEnd(CompletableFuture<?> future, long deadlineNs, String what) {
         var _ = await(future.handle((_, _) -> what), deadlineNs, what);
     }
 

@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
@@ -36,6 +37,8 @@ final class WriteBuffer {
     private final CleanCache cache;
     private final Fetcher fetcher;
     private final Flusher flusher;
+    private final DirtyLimit limit;
+    private final Deadlines deadlines;
 
     /** One permit for each further dirty frame. */
     private final Semaphore room;
@@ -46,6 +49,8 @@ final class WriteBuffer {
         this.cache = parts.cache();
         this.fetcher = fetcher;
         this.flusher = flusher;
+        this.limit = parts.dirtyLimit();
+        this.deadlines = parts.deadlines();
         this.room = room;
         this.roomMax = roomMax;
     }
@@ -105,7 +110,7 @@ final class WriteBuffer {
     }
 
     private boolean enter(FilePages file, int sectors, boolean mayWait, long deadlineNs) {
-        if (room.tryAcquire(sectors)) {
+        if (!limit.isReached() && room.tryAcquire(sectors)) {
             return true;
         }
         flusher.onPressure();
@@ -113,9 +118,13 @@ final class WriteBuffer {
             return false;
         }
         try {
+            limit.awaitRoom(flusher::onPressure);
+            if (room.tryAcquire(sectors)) {
+                return true;
+            }
             for (; ; ) {
                 failIfFull(file);
-                long leftNs = deadlineNs - System.nanoTime();
+                long leftNs = deadlines.leftNs(deadlineNs);
                 if (leftNs <= 0) {
                     break;
                 }

@@ -159,13 +159,14 @@ final class LeaseEntry implements AutoCloseable {
     /**
      * Waits for a change. The caller has the lock, and other threads get it meanwhile.
      *
+     * @param leftNs until the deadline of the caller
      * @param maxNs returns after this time even without a change
      */
     @SuppressWarnings("WaitNotInLoop") // the loop is the caller's
-    void awaitChange(long deadlineNs, long maxNs, InodeId inode) {
+    void awaitChange(long leftNs, long maxNs, InodeId inode) {
         publish();
         try {
-            long leftNs = deadlineNs - System.nanoTime();
+
             if (leftNs <= 0) {
                 throw new FsException(Errno.EIO, inode + ": no lease within the deadline");
             }

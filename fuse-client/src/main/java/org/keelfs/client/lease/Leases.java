@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
@@ -32,16 +33,16 @@ public final class Leases {
 
     final LeaseEntries entries = new LeaseEntries();
     private final MetadataSession session;
-    private final long operationTimeoutMs;
+    private final Deadlines deadlines;
 
     public Leases(MetadataSession session, long operationTimeoutMs) {
         this.session = session;
-        this.operationTimeoutMs = operationTimeoutMs;
+        this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
 
     /** After this time an operation ends with EIO. */
-    public long operationTimeoutMs() {
-        return operationTimeoutMs;
+    public Deadlines deadlines() {
+        return deadlines;
     }
 
     private boolean isInTime() {
@@ -151,7 +152,7 @@ public final class Leases {
             Supplier<LeaseMode> needed,
             boolean kernelIo,
             Consumer<AcquireLeaseReply> learn) {
-        long deadlineNs = System.nanoTime() + operationTimeoutMs * 1_000_000;
+        long deadlineNs = deadlines.next();
         while (true) {
             LeaseEntry entry;
             try (LeaseEntry locked = entries.locked(inode)) {
@@ -165,7 +166,10 @@ public final class Leases {
                 if (entry.acquiring
                         || entry.holder.isReturning()
                         || entry.holder.isGrantPending()) {
-                    entry.awaitChange(deadlineNs, inTime ? Long.MAX_VALUE : LOOK_AGAIN_NS, inode);
+                    entry.awaitChange(
+                            deadlines.leftNs(deadlineNs),
+                            inTime ? Long.MAX_VALUE : LOOK_AGAIN_NS,
+                            inode);
                     continue;
                 }
                 entry.acquiring = true;
@@ -185,7 +189,7 @@ public final class Leases {
             long deadlineNs,
             Consumer<AcquireLeaseReply> learn) {
         try (var use = new AwaitedUse()) {
-            if (System.nanoTime() > deadlineNs) {
+            if (deadlines.isOver(deadlineNs)) {
                 throw new FsException(Errno.EIO, inode + ": no lease within the deadline");
             }
             AcquireLeaseReply answer =

@@ -16,8 +16,10 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
@@ -61,9 +63,6 @@ public final class MetadataSession implements AutoCloseable {
     /** Time between heartbeats while answered commands are not forced. */
     private static final long BUSY_RENEW_MS = 1_000;
 
-    /** The margin of the leases covers shorter sleeps of the machine. */
-    private static final long SLEEP_MIN_NS = 1_000_000_000L;
-
     /** A call that makes sense in every session. */
     private static final long ANY_SESSION = 0;
 
@@ -74,6 +73,9 @@ public final class MetadataSession implements AutoCloseable {
     private final SessionListener listener;
     private final RpcCaller rpc;
     private final Clock clock;
+    private final Deadlines deadlines;
+    private final LeaseTerm term;
+    private final SideRenewal sideRenewal;
     private final SessionOpener opener;
     private final ServerRecovery recovery;
     private final ScheduledExecutorService timer;
@@ -82,10 +84,6 @@ public final class MetadataSession implements AutoCloseable {
     private final AtomicBoolean renewing = new AtomicBoolean();
     private volatile @Nullable OpenSession session;
 
-    /** By {@link Clock#sinceBootNs}. */
-    private volatile long validUntilNs;
-
-    private volatile long asleepBeforeNs;
     private volatile long serverAheadMs;
     private final CountDownLatch ended = new CountDownLatch(1);
     private volatile boolean closed;
@@ -93,6 +91,7 @@ public final class MetadataSession implements AutoCloseable {
 
     /**
      * @param connect connects to the metadata server with a handler for what it calls
+     * @param side another connection to the metadata server, without long frames
      * @param clock tells how long leases are good
      * @param timer runs short tasks
      * @param blocking runs tasks that wait, each on a thread of its own
@@ -101,13 +100,17 @@ public final class MetadataSession implements AutoCloseable {
             SessionConfig config,
             SessionListener listener,
             Function<RpcHandler, ? extends RpcCaller> connect,
+            RpcCaller side,
+            TransferProgress progress,
             Clock clock,
             ScheduledExecutorService timer,
             Executor blocking) {
         this.config = config;
         this.listener = listener;
         this.clock = clock;
-        this.asleepBeforeNs = asleepNs();
+        this.deadlines = new Deadlines(config.operationTimeoutMs(), progress);
+        this.term = new LeaseTerm(clock, config.leaseMarginMs());
+        this.sideRenewal = new SideRenewal(side, term, clock);
         this.timer = timer;
         this.blocking = blocking;
         this.rpc = connect.apply(this::onRequest);
@@ -129,6 +132,11 @@ public final class MetadataSession implements AutoCloseable {
                         this::maybeRenew, BUSY_RENEW_MS, BUSY_RENEW_MS, TimeUnit.MILLISECONDS);
     }
 
+    /** The deadlines of the operations of this mount. */
+    public Deadlines deadlines() {
+        return deadlines;
+    }
+
     public long id() {
         return current().id;
     }
@@ -144,7 +152,7 @@ public final class MetadataSession implements AutoCloseable {
 
     /** Nanoseconds for which leases may still be used, also if the machine sleeps, or 0. */
     public long leasesLeftNs() {
-        return Math.max(0, validUntilNs - clock.sinceBootNs());
+        return Math.max(0, term.leftNs());
     }
 
     /** Server time, milliseconds since 1970. */
@@ -404,7 +412,7 @@ public final class MetadataSession implements AutoCloseable {
                 return;
             }
             LOG.warn("Session {} is gone: caches are dropped, unsent bytes are lost", id);
-            validUntilNs = clock.sinceBootNs();
+            term.end();
             listener.onSessionLost();
             openNew();
         } finally {
@@ -419,14 +427,11 @@ public final class MetadataSession implements AutoCloseable {
             OpenSessionReply reply = opener.open();
             session = new OpenSession(reply);
             noteServerTime(reply.getServerTimeMs());
-            extend(askedNs, reply.getLeaseTermMs());
+            term.end();
+            term.extend(askedNs, reply.getLeaseTermMs());
         } finally {
             opening.unlock();
         }
-    }
-
-    private void extend(long askedNs, long termMs) {
-        validUntilNs = askedNs + (termMs - config.leaseMarginMs()) * 1_000_000;
     }
 
     private void noteServerTime(long serverTimeMs) {
@@ -440,26 +445,17 @@ public final class MetadataSession implements AutoCloseable {
         if (s == null || closed) {
             return;
         }
-        noteSleep();
-        long leftMs = (validUntilNs - clock.sinceBootNs()) / 1_000_000;
-        long renewAtMs = s.leaseTermMs - config.leaseMarginMs() - s.renewMs;
-        boolean due = leftMs <= renewAtMs || !s.commands.isEmpty() || s.isBehind();
-        if (due) {
-            renewNow(s);
-        }
-    }
-
-    private void noteSleep() {
-        long now = asleepNs();
-        if (now - asleepBeforeNs > SLEEP_MIN_NS) {
-            asleepBeforeNs = now;
+        if (term.hasSlept()) {
             blocking.execute(listener::onSuspended);
         }
-    }
-
-    /** How long the machine has slept since its start. */
-    private long asleepNs() {
-        return clock.sinceBootNs() - clock.nanoTime();
+        long leftMs = term.leftNs() / 1_000_000;
+        long renewAtMs = s.leaseTermMs - config.leaseMarginMs() - s.renewMs;
+        boolean due = leftMs <= renewAtMs || !s.commands.isEmpty() || s.isBehind();
+        if (leftMs <= renewAtMs && renewing.get() && deadlines.progress().isUnderWay()) {
+            sideRenewal.renew(s, listener.writeBackProgress());
+        } else if (due) {
+            renewNow(s);
+        }
     }
 
     private void renewNow(OpenSession s) {
@@ -492,7 +488,7 @@ public final class MetadataSession implements AutoCloseable {
                             rpc.call(RpcMethod.RENEW, request, RENEW_ATTEMPT_MS),
                             "metadata server, RENEW");
             RenewReply reply = Answers.decoded(raw, RenewReply.parser());
-            extend(askedNs, s.leaseTermMs);
+            term.extend(askedNs, s.leaseTermMs);
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
             s.newestIncarnation = reply.getServerIncarnation();

@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Activity;
@@ -225,6 +226,8 @@ public final class ClientStack implements AutoCloseable {
                                 Role.METADATA,
                                 METADATA_CONNECTIONS,
                                 handler),
+                control,
+                transport.progress(),
                 Clock.SYSTEM,
                 timer,
                 blocking);
@@ -283,6 +286,7 @@ public final class ClientStack implements AutoCloseable {
         return new DataConfig(
                 session.volume().getChunkBytes(),
                 config.writeBufferBytes(),
+                DataConfig.DIRTY_BYTES_FIRST,
                 config.cleanCacheBytes(),
                 config.dirtyAgeMs(),
                 DataConfig.READ_AHEAD_BYTES_MAX,
@@ -297,7 +301,7 @@ public final class ClientStack implements AutoCloseable {
                         locks,
                         io,
                         data,
-                        config.metadataHost() + ":" + config.metadataPort(),
+                        Endpoints.of(config.metadataHost(), config.metadataPort()),
                         this::othersInTheWay);
         return new MountInspector(
                 Host.name(),
@@ -373,7 +377,9 @@ public final class ClientStack implements AutoCloseable {
         @Override
         public long writeBackProgress() {
             // A mount that waits for space is not stuck, and an eviction would drop its bytes.
-            return serving ? data.statistics().storedRuns() + data.statistics().refusedRuns() : 0;
+            return serving
+                    ? data.statistics().writeBackSteps() + data.statistics().refusedRuns()
+                    : 0;
         }
 
         @Override
@@ -462,7 +468,7 @@ public final class ClientStack implements AutoCloseable {
                 break;
             }
             int dirty = vfs.finalFlush().unsaved().size();
-            still = dirty == last ? still + 1 : 0;
+            still = dirty == last && !transport.progress().isUnderWay() ? still + 1 : 0;
             last = dirty;
             LOG.info("Unmounting: {} files are still to be written", dirty);
         }

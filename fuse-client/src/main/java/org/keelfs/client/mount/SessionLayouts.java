@@ -2,6 +2,7 @@ package org.keelfs.client.mount;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -83,5 +84,10 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public boolean isLeased(InodeId inode, boolean forWriting) {
         return mayRewrite(inode) || (!forWriting && leases.covers(inode, LeaseMode.READ));
+    }
+
+    @Override
+    public TransferProgress progress() {
+        return session.deadlines().progress();
     }
 }

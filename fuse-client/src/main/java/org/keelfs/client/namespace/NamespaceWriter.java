@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.cache.MetadataCache;
@@ -65,6 +66,7 @@ public final class NamespaceWriter {
     private final MetadataCache cache;
     private final boolean enabled;
     private final long timeoutMs;
+    private final Deadlines deadlines;
 
     private final CommandQueue<IssuedCommand> queue = new CommandQueue<>();
 
@@ -100,6 +102,7 @@ public final class NamespaceWriter {
         this.cache = cache;
         this.enabled = enabled;
         this.timeoutMs = timeoutMs;
+        this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
         var volume =
                 new VolumeRow(
@@ -297,10 +300,11 @@ public final class NamespaceWriter {
                         answer.completeExceptionally(e);
                     }
                 });
-        long leftMs = timeoutMs;
+        boolean late = false;
         while (true) {
             try {
-                List<CommandResult> results = answer.get(leftMs, TimeUnit.MILLISECONDS);
+                List<CommandResult> results =
+                        late ? answer.get() : deadlines.get(answer, deadlines.next());
                 if (results == null) {
                     throw new FsException(Errno.EIO, "the session has ended");
                 }
@@ -309,7 +313,7 @@ public final class NamespaceWriter {
                 early.accept(Errno.EINTR);
             } catch (TimeoutException e) {
                 early.accept(Errno.EIO);
-                leftMs = Long.MAX_VALUE;
+                late = true;
             } catch (ExecutionException e) {
                 throw new FsException(
                         Errno.EIO, "the metadata server refused every attempt", e.getCause());
@@ -415,7 +419,7 @@ public final class NamespaceWriter {
 
     @SuppressWarnings("WaitNotInLoop") // the loops are the callers'
     private void awaitMove(long deadlineNs) {
-        long leftNs = deadlineNs - System.nanoTime();
+        long leftNs = deadlines.leftNs(deadlineNs);
         if (leftNs <= 0) {
             throw new FsException(Errno.EIO, "the metadata server does not take the changes");
         }

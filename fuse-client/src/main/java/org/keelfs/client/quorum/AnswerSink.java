@@ -16,4 +16,9 @@ interface AnswerSink {
 
     /** No answer will come. The text names the node and the reason. */
     void onFailure(NodeId from, RegisterRequest request, String why);
+
+    /** Whether other nodes have given all answers that are needed. */
+    default boolean isSatisfied() {
+        return false;
+    }
 }

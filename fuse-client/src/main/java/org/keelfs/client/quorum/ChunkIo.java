@@ -18,6 +18,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
@@ -158,6 +159,11 @@ public final class ChunkIo implements AutoCloseable {
     private void sweep() {
         workers.execute(this::bound);
         workers.execute(() -> repair.sweep(openChunks()));
+    }
+
+    /** Of all connections of this mount. */
+    public TransferProgress progress() {
+        return layouts.progress();
     }
 
     /** Rounds of this mount, for metrics. */
@@ -395,7 +401,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /** The written runs with their timestamps, ascending, holes included. */
     public CompletableFuture<List<StampRun>> stamps(OpenChunk chunk, SectorRun range) {
-        long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
+        long deadlineNs = opener.deadlines().next();
         return stamps(chunk, range, deadlineNs);
     }
 
@@ -447,7 +453,7 @@ public final class ChunkIo implements AutoCloseable {
     /** A write in flight counts as missed by all replicas until it is answered. */
     private CompletableFuture<List<StampRun>> stampsLater(
             OpenChunk chunk, SectorRun range, long deadlineNs) {
-        if (System.nanoTime() - deadlineNs >= 0) {
+        if (opener.deadlines().isOver(deadlineNs)) {
             return noStamps(chunk, "no replica has all of it");
         }
         var later =

@@ -9,6 +9,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -54,6 +55,7 @@ final class ChunkOpener {
     private final OpenChunk.Shared shared;
     private final LayoutSource layouts;
     private final QuorumConfig config;
+    private final Deadlines deadlines;
     private final ScheduledExecutorService timer;
     private final CounterSource counters =
             new CounterSource() {
@@ -81,11 +83,7 @@ final class ChunkOpener {
             ChunkIo.Use use,
             byte @Nullable [] offeredKey,
             CompletableFuture<WantAnswer> result,
-            long deadlineNs) {
-        boolean isOver() {
-            return System.nanoTime() - deadlineNs >= 0;
-        }
-    }
+            long deadlineNs) {}
 
     ChunkOpener(
             LayoutSource layouts,
@@ -95,8 +93,13 @@ final class ChunkOpener {
             ScheduledExecutorService timer) {
         this.layouts = layouts;
         this.config = config;
+        this.deadlines = new Deadlines(config.operationTimeoutMs(), layouts.progress());
         this.timer = timer;
         this.shared = new OpenChunk.Shared(layouts, nodes, ticker, config, this::renewInBackground);
+    }
+
+    Deadlines deadlines() {
+        return deadlines;
     }
 
     RoundStatistics rounds() {
@@ -145,8 +148,7 @@ final class ChunkOpener {
         if (others != null) {
             return others;
         }
-        long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
-        asked.add(new Opening(state, want.use(), key, mine, deadlineNs));
+        asked.add(new Opening(state, want.use(), key, mine, deadlines.next()));
         return mine;
     }
 
@@ -387,7 +389,7 @@ final class ChunkOpener {
 
     private void again(Opening opening, String why, long ended, long pauseMinMs) {
         LOG.debug("the layout of {} is requested again: {}", opening.state.place, why);
-        if (opening.isOver()) {
+        if (deadlines.isOver(opening.deadlineNs)) {
             fail(opening, new FsException(Errno.EIO, opening.state.place + ": " + why));
             return;
         }

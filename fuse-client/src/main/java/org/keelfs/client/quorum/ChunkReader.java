@@ -87,7 +87,7 @@ final class ChunkReader {
             this.run = run;
             this.avoid = avoid;
             this.reopener = reopener;
-            this.deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
+            this.deadlineNs = opener.deadlines().next();
         }
 
         private void attempt() {
@@ -260,7 +260,7 @@ final class ChunkReader {
         }
 
         private void again(String why) {
-            if (System.nanoTime() - deadlineNs >= 0) {
+            if (opener.deadlines().isOver(deadlineNs)) {
                 fail(why);
                 return;
             }
@@ -271,7 +271,7 @@ final class ChunkReader {
         }
 
         private void reopen() {
-            if (System.nanoTime() - deadlineNs >= 0) {
+            if (opener.deadlines().isOver(deadlineNs)) {
                 fail("its epoch passes again and again");
                 return;
             }

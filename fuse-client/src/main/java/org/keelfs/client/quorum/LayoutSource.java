@@ -2,6 +2,7 @@ package org.keelfs.client.quorum;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -38,4 +39,9 @@ public interface LayoutSource {
      * lease.
      */
     boolean isLeased(InodeId inode, boolean forWriting);
+
+    /** Of all connections of this mount: a layout may wait for commands, and these for bytes. */
+    default TransferProgress progress() {
+        return TransferProgress.NONE;
+    }
 }

@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
+import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
@@ -68,7 +69,7 @@ public final class NodeConnections implements AutoCloseable {
                                                 replica.getPort()),
                                         config)));
         if (old != null) {
-            LOG.info("{} moved to {}:{}", node, replica.getHost(), replica.getPort());
+            LOG.info("{} moved to {}", node, Endpoints.of(replica.getHost(), replica.getPort()));
             old.link.close();
         }
     }
@@ -92,6 +93,19 @@ public final class NodeConnections implements AutoCloseable {
         }
         ordered.sort(Comparator.comparing(this::isSuspect));
         return ordered;
+    }
+
+    /**
+     * Whether a slow transfer to or from this node is going on. While other nodes fill the line, a
+     * node gets the time of one attempt to begin.
+     */
+    boolean isTransferring(NodeId node) {
+        Dialed dialed = links.get(node);
+        return dialed != null
+                && (dialed.link.isTransferring()
+                        || (dialed.link.isInFirstAttempt()
+                                && links.values().stream()
+                                        .anyMatch(other -> other.link.isTransferring())));
     }
 
     boolean isSuspect(NodeId node) {
@@ -124,7 +138,8 @@ public final class NodeConnections implements AutoCloseable {
         var names = new ArrayList<String>();
         for (NodeId node : nodes) {
             Dialed dialed = links.get(node);
-            names.add(node + (dialed == null ? "" : " at " + dialed.host + ":" + dialed.port));
+            names.add(
+                    node + (dialed == null ? "" : " at " + Endpoints.of(dialed.host, dialed.port)));
         }
         return String.join(", ", names);
     }

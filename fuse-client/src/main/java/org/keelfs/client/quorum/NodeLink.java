@@ -51,6 +51,12 @@ final class NodeLink {
 
     private static final int FULL_OPERATIONS = 16;
 
+    /**
+     * Bytes that may wait for a node whose frames take longer than an attempt. One node behind a
+     * narrow line must not take the memory of the others, and so slow down the mount.
+     */
+    private static final int BACKLOG_BYTES_MAX = 8 << 20;
+
     /** After a failure or a late answer the node is asked last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
 
@@ -91,6 +97,10 @@ final class NodeLink {
     @GuardedBy("this")
     private boolean silent;
 
+    /** Whether the last frame with bytes took longer than an attempt. */
+    @GuardedBy("this")
+    private boolean narrow;
+
     private record Queued(
             Function<NodeId, SignedCapability> capabilities,
             RegisterRequest request,
@@ -122,6 +132,15 @@ final class NodeLink {
                             reply.release();
                             return true;
                         });
+    }
+
+    /** Whether the node owes answers for less than an attempt, and was not silent before. */
+    synchronized boolean isInFirstAttempt() {
+        return !silent && System.nanoTime() - waitingNs < attemptMs * 1_000_000;
+    }
+
+    boolean isTransferring() {
+        return client.progress().isUnderWay();
     }
 
     /** The node has failed, was late, or is silent at the metadata server. */
@@ -167,7 +186,7 @@ final class NodeLink {
 
     private void sendWaiting() {
         drain();
-        giveUpIfSilent();
+        shedBacklog();
     }
 
     /** See {@link ChunkIo#together}. */
@@ -180,19 +199,36 @@ final class NodeLink {
         }
     }
 
-    private void giveUpIfSilent() {
+    private void shedBacklog() {
         List<Queued> waiting = List.of();
         synchronized (this) {
             if (silent) {
                 waiting = List.copyOf(large);
                 large.clear();
                 largeBytes = 0;
+            } else if (narrow && largeBytes > BACKLOG_BYTES_MAX) {
+                waiting = takeSatisfied();
             }
         }
         for (Queued operation : waiting) {
             release(operation.request);
-            operation.sink.onFailure(node, operation.request, node + " is silent");
+            operation.sink.onFailure(node, operation.request, node + " does not keep up");
         }
+    }
+
+    /** Takes the waiting operations that a majority has answered without this node. */
+    @GuardedBy("this")
+    private List<Queued> takeSatisfied() {
+        var taken = new ArrayList<Queued>();
+        for (var each = large.iterator(); each.hasNext(); ) {
+            Queued operation = each.next();
+            if (operation.sink.isSatisfied()) {
+                each.remove();
+                largeBytes -= operation.bytes;
+                taken.add(operation);
+            }
+        }
+        return taken;
     }
 
     private void drain() {
@@ -273,6 +309,7 @@ final class NodeLink {
         synchronized (this) {
             if (frame.isLarge) {
                 largeFrames--;
+                narrow = nowNs - frame.sentNs > attemptMs * 1_000_000;
             } else {
                 smallFrames--;
             }
@@ -283,7 +320,7 @@ final class NodeLink {
         drain();
         if (reply == null) {
             fail(frame, thrown);
-            giveUpIfSilent();
+            shedBacklog();
             return;
         }
         try {
@@ -291,6 +328,7 @@ final class NodeLink {
         } finally {
             reply.release();
         }
+        shedBacklog();
     }
 
     private static boolean isSilence(Throwable thrown) {

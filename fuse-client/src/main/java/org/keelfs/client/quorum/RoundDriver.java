@@ -13,6 +13,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
 import org.keelfs.wire.SectorAnswer;
@@ -33,8 +34,9 @@ final class RoundDriver<O> implements AnswerSink {
     private final Round<O> round;
     private final CompletableFuture<O> done = new CompletableFuture<>();
     private final List<PayloadBuffer> held = new ArrayList<>();
+    private final RequestsInFlight inFlight = new RequestsInFlight();
     private volatile long nextDeadlineNs = Long.MAX_VALUE;
-    private boolean finished;
+    private volatile boolean finished;
     private final long sinceNs = System.nanoTime();
 
     private final class Effects implements RoundEffects<O> {
@@ -42,9 +44,13 @@ final class RoundDriver<O> implements AnswerSink {
         private final Map<NodeId, List<RegisterRequest>> outgoing = new LinkedHashMap<>(4);
 
         private @Nullable O outcome;
+        private boolean overdue;
 
         @Override
         public void send(NodeId to, RegisterRequest request) {
+            if (!inFlight.add(to, request)) {
+                return;
+            }
             // Still under the lock. After it an answer may end the round, which gives its bytes
             // back.
             NodeLink.retain(request);
@@ -69,7 +75,7 @@ final class RoundDriver<O> implements AnswerSink {
      */
     CompletableFuture<O> start() {
         chunk.ticker().add(this);
-        enter((r, out) -> r.start(System.nanoTime(), out));
+        enter((r, out) -> r.start(roundTimeNs(), out));
         return done;
     }
 
@@ -96,11 +102,12 @@ final class RoundDriver<O> implements AnswerSink {
                                 if (reply instanceof RegisterReply.Values && !finished) {
                                     held.add(frame.retain());
                                 }
-                                r.onReply(from, request, reply, System.nanoTime(), out);
+                                inFlight.remove(from, request);
+                                r.onReply(from, request, reply, roundTimeNs(), out);
                             });
             case SectorAnswer.CapabilityRefused _ -> {
                 chunk.askServer();
-                enter((r, out) -> r.onFailure(from, request, System.nanoTime(), out));
+                fail(from, request);
             }
         }
     }
@@ -110,7 +117,24 @@ final class RoundDriver<O> implements AnswerSink {
         chunk.onSettled(from, false);
         chunk.nodes().missed().onSettled(from, request, null);
         LOG.debug("{} of {} failed: {}", request.getClass().getSimpleName(), request.chunk(), why);
-        enter((r, out) -> r.onFailure(from, request, System.nanoTime(), out));
+        fail(from, request);
+    }
+
+    private void fail(NodeId from, RegisterRequest request) {
+        enter(
+                (r, out) -> {
+                    inFlight.remove(from, request);
+                    r.onFailure(from, request, roundTimeNs(), out);
+                });
+    }
+
+    @Override
+    public boolean isSatisfied() {
+        return finished;
+    }
+
+    private long roundTimeNs() {
+        return inFlight.roundTimeNs(System.nanoTime());
     }
 
     /**
@@ -126,19 +150,23 @@ final class RoundDriver<O> implements AnswerSink {
 
     void onTime(long nowNs) {
         if (nowNs - nextDeadlineNs >= 0) {
-            enter((r, out) -> r.onTick(System.nanoTime(), out));
-            if (!done.isDone()) {
-                chunk.askServer();
-            }
+            enter(
+                    (r, out) ->
+                            out.overdue =
+                                    inFlight.tick(
+                                            r,
+                                            System.nanoTime(),
+                                            chunk.nodes()::isTransferring,
+                                            out));
         }
     }
 
-    private void enter(BiConsumer<Round<O>, RoundEffects<O>> input) {
+    private void enter(BiConsumer<Round<O>, Effects> input) {
         var effects = new Effects();
         synchronized (chunk) {
             try {
                 input.accept(round, effects);
-                nextDeadlineNs = round.nextDeadlineNs();
+                nextDeadlineNs = inFlight.dueNs(round);
             } catch (RuntimeException e) {
                 LOG.error("a round failed: a bug", e);
                 nextDeadlineNs = Long.MAX_VALUE;
@@ -158,6 +186,8 @@ final class RoundDriver<O> implements AnswerSink {
         O outcome = effects.outcome;
         if (outcome != null) {
             done.complete(outcome);
+        } else if (effects.overdue && !done.isDone()) {
+            chunk.askServer();
         }
     }
 }

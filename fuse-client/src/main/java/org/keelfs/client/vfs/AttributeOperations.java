@@ -62,7 +62,7 @@ final class AttributeOperations {
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncations = new Truncations(leases.operationTimeoutMs());
+        this.truncations = new Truncations(leases.deadlines());
     }
 
     /** Attributes for the answer to GETATTR. */

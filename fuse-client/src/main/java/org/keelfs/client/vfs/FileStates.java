@@ -3,10 +3,10 @@ package org.keelfs.client.vfs;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
@@ -16,14 +16,14 @@ import org.keelfs.model.InodeId;
 final class FileStates {
     private final ConcurrentHashMap<InodeId, FileState> states = new ConcurrentHashMap<>();
     private final AtomicLong disowned = new AtomicLong();
-    private final long timeoutMs;
+    private final Deadlines deadlines;
 
     /**
-     * @param timeoutMs for which a call waits for a lock. A truncation holds it until the metadata
+     * @param deadlines of a call that waits for a lock. A truncation holds it until the metadata
      *     server answers
      */
-    FileStates(long timeoutMs) {
-        this.timeoutMs = timeoutMs;
+    FileStates(Deadlines deadlines) {
+        this.deadlines = deadlines;
     }
 
     /**
@@ -65,7 +65,7 @@ final class FileStates {
 
     private void lockInTime(FileState state) {
         try {
-            if (!state.lock.tryLock(timeoutMs, TimeUnit.MILLISECONDS)) {
+            if (!deadlines.await(deadlines.next(), state.lock::tryLock)) {
                 throw new FsException(Errno.EIO, state.inode + " is in use for too long");
             }
         } catch (InterruptedException e) {

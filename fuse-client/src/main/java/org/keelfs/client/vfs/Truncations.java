@@ -8,6 +8,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
@@ -38,13 +39,13 @@ final class Truncations {
 
     private final ConcurrentHashMap<InodeId, Truncation> expected = new ConcurrentHashMap<>();
 
-    private final long timeoutMs;
+    private final Deadlines deadlines;
 
     /**
-     * @param timeoutMs after this time a waiting call gets EIO
+     * @param deadlines at which a waiting call gets EIO
      */
-    Truncations(long timeoutMs) {
-        this.timeoutMs = timeoutMs;
+    Truncations(Deadlines deadlines) {
+        this.deadlines = deadlines;
     }
 
     /** A program opens a file that another mount may have changed, and may truncate it next. */
@@ -99,7 +100,7 @@ final class Truncations {
         }
         call.beforeWait();
         try {
-            return other.ended.get(timeoutMs, TimeUnit.MILLISECONDS);
+            return deadlines.get(other.ended, deadlines.next());
         } catch (InterruptedException e) {
             throw new FsException(Errno.EINTR, "interrupted waiting for " + inode);
         } catch (ExecutionException | TimeoutException e) {

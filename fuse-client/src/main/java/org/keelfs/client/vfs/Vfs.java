@@ -87,7 +87,7 @@ public final class Vfs implements FileSystem {
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
         this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
         this.moved = new MovedFiles(latestLookups, kernel);
-        this.states = new FileStates(leases.operationTimeoutMs());
+        this.states = new FileStates(leases.deadlines());
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;

@@ -10,7 +10,9 @@ import java.util.List;
 import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.FsException;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
@@ -46,7 +48,12 @@ class WriteBufferTest {
                         new RunSplitter(MemoryCluster.CHUNK_BYTES),
                         cluster.workers,
                         new BufferPool("encrypted runs", 1 << 20),
-                        1_000_000_000);
+                        new DirtyLimit(
+                                new DataConfig(1 << 20, 4 << 20, 4 << 20, 1, 1, 1),
+                                () -> 0,
+                                TransferProgress.NONE,
+                                System::nanoTime),
+                        new Deadlines(1_000, TransferProgress.NONE));
         var sender = new RunSender(parts, room, new DataStatistics(pool, room, ROOM));
         var flusher = new Flusher(parts, sender, List.of(), _ -> true, 1_000);
         return new WriteBuffer(parts, new Fetcher(parts, 1), flusher, room, ROOM);

@@ -7,6 +7,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.keelfs.base.Clock;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.rpc.RpcCaller;
 
 /** A mount's session with a server that the test plays, and the threads of the mount. */
@@ -22,8 +23,20 @@ public final class TestSession implements AutoCloseable {
     }
 
     TestSession(RpcCaller server, SessionListener listener, long timeoutMs, Clock clock) {
+        this(server, server, TransferProgress.NONE, listener, timeoutMs, clock);
+    }
+
+    TestSession(
+            RpcCaller server,
+            RpcCaller side,
+            TransferProgress progress,
+            SessionListener listener,
+            long timeoutMs,
+            Clock clock) {
         var config = new SessionConfig("v", new byte[16], timeoutMs, LEASE_MARGIN_MS);
-        session = new MetadataSession(config, listener, _ -> server, clock, timer, threads);
+        session =
+                new MetadataSession(
+                        config, listener, _ -> server, side, progress, clock, timer, threads);
     }
 
     /**

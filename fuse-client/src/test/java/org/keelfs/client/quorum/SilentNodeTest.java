@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -69,6 +70,11 @@ class SilentNodeTest {
         public void onFailure(NodeId from, RegisterRequest request, String why) {
             failures++;
         }
+
+        @Override
+        public boolean isSatisfied() {
+            return true;
+        }
     }
 
     private void write(NodeLink link) {
@@ -80,6 +86,29 @@ class SilentNodeTest {
                             new ChunkId(7), 5, run, new Timestamp(5, 1 + i, 1), bytes, false);
             link.send(_ -> SignedCapability.getDefaultInstance(), List.of(write), new Sink());
         }
+    }
+
+    /** A majority has the bytes. They must not hold the memory that the next writes need. */
+    @Test
+    void fewBytesWaitForANodeBehindANarrowLine() {
+        var runs = new BufferPool("runs", 64 << 20);
+        var link =
+                new NodeLink(new NodeId(1), new SilentNode(), new QuorumConfig(256, 0, 0, 1_000));
+        for (int i = 0; i < 20; i++) {
+            PayloadBuffer bytes = runs.allocate(256 * Payload.STORED_SECTOR_BYTES);
+            var write =
+                    new RegisterRequest.Write(
+                            new ChunkId(7),
+                            5,
+                            new SectorRun(0, 256),
+                            new Timestamp(5, 1 + i, 1),
+                            bytes,
+                            false);
+            link.send(_ -> SignedCapability.getDefaultInstance(), List.of(write), new Sink());
+        }
+        assertTrue(runs.bytesInUse() > 0);
+        calls.getFirst().complete(new RpcReply(ByteBuffer.allocate(0), PayloadBuffer.EMPTY));
+        assertEquals(0, runs.bytesInUse());
     }
 
     @Test

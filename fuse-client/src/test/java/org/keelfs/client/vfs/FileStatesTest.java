@@ -5,7 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -16,7 +18,7 @@ final class FileStatesTest {
     private static final Attributes EMPTY =
             new Attributes(FILE, FileType.REGULAR, 0644, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 
-    private final FileStates states = new FileStates(1_000);
+    private final FileStates states = new FileStates(new Deadlines(1_000, TransferProgress.NONE));
 
     /** The error that fsync(2) tells a handle that is opened now. */
     private Optional<Errno> toldNow() {

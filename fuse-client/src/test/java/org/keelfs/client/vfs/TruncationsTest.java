@@ -6,8 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import org.junit.jupiter.api.Test;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 
@@ -17,7 +19,8 @@ class TruncationsTest {
     private static final Call TRUNCATING = new Call(Caller.ROOT, 1, 0, true);
     private static final Call LOOKING = new Call(Caller.ROOT, 2, 0, true);
 
-    private final Truncations truncations = new Truncations(10);
+    private final Truncations truncations =
+            new Truncations(new Deadlines(10, TransferProgress.NONE));
 
     @Test
     void othersWaitUntilTheProgramHasItsAnswerEvenIfThatIsAnError() {

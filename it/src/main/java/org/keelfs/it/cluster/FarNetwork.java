@@ -166,6 +166,21 @@ public final class FarNetwork implements AutoCloseable {
                 .orThrow();
     }
 
+    /** Limits both directions of the far side's line. {@link #mend} does not undo this. */
+    public void narrow(int megabitsPerSecond) {
+        String limit = " root tbf rate " + megabitsPerSecond + "mbit burst 64k latency 100ms\n";
+        run("tc -n %s qdisc replace dev net%s tc -n %s qdisc replace dev outer%s"
+                        .formatted(name, limit, router(), limit))
+                .orThrow();
+    }
+
+    /** Bytes that the far side has sent and received, with all headers. */
+    public long bytesOnLine() {
+        String sum =
+                "ip netns exec %s awk '/net:/ { print $2 + $10 }' /proc/net/dev".formatted(name);
+        return Long.parseLong(run(sum).orThrow().strip());
+    }
+
     /** Restores all links and full speed. */
     public void mend() {
         run("""

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.register.Muteness;
@@ -154,7 +155,9 @@ public final class NodeAdmission {
         if (known.lastStart == LastStart.ANSWERS
                 || (known.lastStart == LastStart.HEARD && !whole)) {
             return new Answer.Refused(
-                    "a copy of this store runs at %s:%d".formatted(row.host(), row.port()), true);
+                    "a copy of this store runs at %s"
+                            .formatted(Endpoints.of(row.host(), row.port())),
+                    true);
         }
         Muteness mute = row.mute();
         var replaced = new ArrayList<>(row.replaced());

@@ -127,13 +127,13 @@ public final class ChunkMover implements AutoCloseable {
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
         try {
-            executor.execute(() -> request.reply(run(order)));
+            executor.execute(() -> request.reply(run(order, request::tellProgress)));
         } catch (RejectedExecutionException e) {
             request.fail(RpcStatus.BUSY, "too many chunks are on their way to this node");
         }
     }
 
-    private MoveChunkReply run(MoveChunkRequest order) {
+    private MoveChunkReply run(MoveChunkRequest order, Runnable onProgress) {
         var chunk = new ChunkId(order.getChunk());
         var reply = MoveChunkReply.newBuilder();
         try {
@@ -148,9 +148,9 @@ public final class ChunkMover implements AutoCloseable {
                                                     + ":"
                                                     + node.getPort(),
                                             _ -> connect.apply(node)));
-            var copy = new Copy(chunk, order, calls);
+            var copy = new Copy(chunk, order, calls, onProgress);
             if (order.getToCount() != 0) {
-                reply.setDigest(seal(chunk, order, calls));
+                reply.setDigest(seal(chunk, order, calls, onProgress));
             } else if (!order.getRestore()) {
                 copy.run();
             }
@@ -178,7 +178,8 @@ public final class ChunkMover implements AutoCloseable {
      * Seals the chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
      * have to be mended.
      */
-    private static DigestValue seal(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls)
+    private static DigestValue seal(
+            ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress)
             throws InterruptedException {
         var grant =
                 new ChunkGrant(
@@ -200,7 +201,7 @@ public final class ChunkMover implements AutoCloseable {
         } else {
             round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
         }
-        SealOutcome outcome = new RoundCaller<SealOutcome>(calls).run(round);
+        SealOutcome outcome = new RoundCaller<SealOutcome>(calls, onProgress).run(round);
         if (!(outcome instanceof SealOutcome.Sealed opened)) {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);
         }
@@ -248,11 +249,13 @@ public final class ChunkMover implements AutoCloseable {
         private final ChunkId chunk;
         private final MoveChunkRequest order;
         private final ReplicaCalls calls;
+        private final Runnable onProgress;
         private final Set<NodeId> failed = new HashSet<>();
         private long bytes;
         private boolean scrubbed;
 
-        Copy(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls) {
+        Copy(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress) {
+            this.onProgress = onProgress;
             this.chunk = chunk;
             this.order = order;
             this.calls = calls;
@@ -448,6 +451,9 @@ public final class ChunkMover implements AutoCloseable {
                 throw new FsException(Errno.ENOSPC, "no room on the disk");
             }
             bytes += length;
+            if (length > 0) {
+                onProgress.run();
+            }
             synchronized (index.lock(chunk)) {
                 return input.take(chunk, values, new RecordsOnly(index));
             }

@@ -47,6 +47,12 @@ final class ReplicaCalls {
                 .toList();
     }
 
+    /** Whether a slow transfer to or from this node is going on. */
+    boolean isTransferring(NodeId node) {
+        Replica replica = replicas.get(node);
+        return replica != null && peers.to(replica).progress().isUnderWay();
+    }
+
     /** The caller releases the reply, and with it the bytes of its values. */
     CompletableFuture<RpcReply> send(NodeId to, RegisterRequest request) {
         Replica replica = replicas.get(to);

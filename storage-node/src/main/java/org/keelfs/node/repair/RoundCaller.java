@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
 import org.keelfs.rpc.RpcException;
@@ -20,7 +21,12 @@ import org.keelfs.rpc.RpcReply;
  * @param <O> the round's outcome
  */
 final class RoundCaller<O> implements RoundEffects<O> {
+    /** Pause between looks at a round that waits for a narrow line. */
+    private static final long LOOK_AGAIN_NS = 250_000_000;
+
     private final ReplicaCalls calls;
+    private final Runnable onProgress;
+    private final RequestsInFlight inFlight = new RequestsInFlight();
 
     /** Guarded by itself. */
     private final Queue<Arrived> arrived = new ArrayDeque<>();
@@ -33,7 +39,11 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     private record Arrived(NodeId from, RegisterRequest request, @Nullable RpcReply reply) {}
 
-    RoundCaller(ReplicaCalls calls) {
+    /**
+     * @param onProgress runs now and then while the round waits for a narrow line
+     */
+    RoundCaller(ReplicaCalls calls, Runnable onProgress) {
+        this.onProgress = onProgress;
         this.calls = calls;
     }
 
@@ -41,11 +51,16 @@ final class RoundCaller<O> implements RoundEffects<O> {
         try {
             round.start(System.nanoTime(), this);
             O result = outcome;
+            boolean paused = false;
             while (result == null) {
-                Arrived next = next(round.nextDeadlineNs());
-                if (next == null) {
-                    round.onTick(System.nanoTime(), this);
-                } else {
+                Arrived next = next(inFlight.dueNs(round) + (paused ? LOOK_AGAIN_NS : 0));
+                paused =
+                        next == null
+                                && !inFlight.tick(
+                                        round, System.nanoTime(), calls::isTransferring, this);
+                if (paused) {
+                    onProgress.run();
+                } else if (next != null) {
                     take(round, next);
                 }
                 result = outcome;
@@ -77,10 +92,12 @@ final class RoundCaller<O> implements RoundEffects<O> {
                 // The round tries again.
             }
         }
+        inFlight.remove(next.from, next.request);
+        long nowNs = inFlight.roundTimeNs(System.nanoTime());
         if (answer == null) {
-            round.onFailure(next.from, next.request, System.nanoTime(), this);
+            round.onFailure(next.from, next.request, nowNs, this);
         } else {
-            round.onReply(next.from, next.request, answer, System.nanoTime(), this);
+            round.onReply(next.from, next.request, answer, nowNs, this);
         }
     }
 
@@ -102,6 +119,9 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     @Override
     public void send(NodeId to, RegisterRequest request) {
+        if (!inFlight.add(to, request)) {
+            return;
+        }
         var _ =
                 calls.send(to, request)
                         .whenComplete((reply, _) -> arrive(new Arrived(to, request, reply)));

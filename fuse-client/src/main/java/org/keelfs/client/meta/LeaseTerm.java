@@ -1,0 +1,59 @@
+package org.keelfs.client.meta;
+
+import java.util.concurrent.atomic.AtomicLong;
+import org.keelfs.base.Clock;
+
+/** The time for which a mount may use its leases. Thread-safe. */
+final class LeaseTerm {
+    /** The margin of the leases covers shorter sleeps of the machine. */
+    private static final long SLEEP_MIN_NS = 1_000_000_000L;
+
+    private final Clock clock;
+    private final long marginMs;
+
+    /** By {@link Clock#sinceBootNs}. */
+    private final AtomicLong untilNs;
+
+    private volatile long asleepBeforeNs;
+
+    LeaseTerm(Clock clock, long marginMs) {
+        this.clock = clock;
+        this.marginMs = marginMs;
+        this.untilNs = new AtomicLong(clock.sinceBootNs());
+        this.asleepBeforeNs = asleepNs();
+    }
+
+    /** Negative after the end. */
+    long leftNs() {
+        return untilNs.get() - clock.sinceBootNs();
+    }
+
+    /**
+     * The server has confirmed the session. Answers may arrive out of order.
+     *
+     * @param askedNs when the mount asked, by {@link Clock#sinceBootNs}
+     */
+    void extend(long askedNs, long termMs) {
+        untilNs.accumulateAndGet(askedNs + (termMs - marginMs) * 1_000_000, Math::max);
+    }
+
+    /** The session is over, or a new one begins with a term of its own. */
+    void end() {
+        untilNs.set(clock.sinceBootNs());
+    }
+
+    /** Whether the machine has slept since this method last said so. */
+    boolean hasSlept() {
+        long asleepNs = asleepNs();
+        if (asleepNs - asleepBeforeNs <= SLEEP_MIN_NS) {
+            return false;
+        }
+        asleepBeforeNs = asleepNs;
+        return true;
+    }
+
+    /** How long the machine has slept since its start. */
+    private long asleepNs() {
+        return clock.sinceBootNs() - clock.nanoTime();
+    }
+}

@@ -1,0 +1,55 @@
+package org.keelfs.client.meta;
+
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.base.Clock;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.MetadataProto.RenewReply;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+
+/**
+ * Renews a session over a second connection, while the usual renewal waits behind long frames. It
+ * only extends the term. Recalls, restarts and the end of the session stay with the session's own
+ * connection. Thread-safe; never blocks.
+ */
+final class SideRenewal {
+    private final RpcCaller side;
+    private final LeaseTerm term;
+    private final Clock clock;
+    private final AtomicBoolean underWay = new AtomicBoolean();
+
+    SideRenewal(RpcCaller side, LeaseTerm term, Clock clock) {
+        this.side = side;
+        this.term = term;
+        this.clock = clock;
+    }
+
+    /**
+     * Sends a renewal, unless one is under way. Its timeout is the whole term: in the queue of a
+     * modem a packet can wait for seconds, and a late answer still counts.
+     */
+    void renew(OpenSession session, long progress) {
+        if (!underWay.compareAndSet(false, true)) {
+            return;
+        }
+        long askedNs = clock.sinceBootNs();
+        var request =
+                RenewRequest.newBuilder()
+                        .setSession(session.id)
+                        .setProgress(progress)
+                        .setAside(true)
+                        .build();
+        var _ =
+                side.call(RpcMethod.RENEW, request, session.leaseTermMs)
+                        .thenApply(reply -> Answers.decoded(reply, RenewReply.parser()))
+                        .whenComplete(
+                                (reply, _) -> {
+                                    if (reply != null
+                                            && reply.getServerIncarnation()
+                                                    == session.incarnation) {
+                                        term.extend(askedNs, session.leaseTermMs);
+                                    }
+                                    underWay.set(false);
+                                });
+    }
+}
