@@ -1,5 +1,6 @@
 package org.keelfs.rpc;
 
+import org.keelfs.base.TransferProgress;
 import com.google.protobuf.MessageLite;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.EventLoop;
@@ -16,6 +17,7 @@ final class CallFactory {
     private final EventLoop loop;
     private final ByteBufAllocator allocator;
     private final RpcStatistics statistics;
+    private final TransferProgress line;
     private final String peer;
     private final long bytesMax;
     private final AtomicLong bytesInFlight = new AtomicLong();
@@ -25,6 +27,7 @@ final class CallFactory {
         this.loop = loop;
         this.allocator = transport.allocator();
         this.statistics = transport.statistics();
+        this.line = transport.progress();
         this.peer = peer;
         this.bytesMax = transport.config().requestBytesMax();
     }
@@ -74,6 +77,7 @@ final class CallFactory {
                         header.getId(),
                         method,
                         TimeUnit.MILLISECONDS.toNanos(timeout),
+                        line,
                         loop,
                         peer,
                         bytesInFlight,

@@ -484,7 +484,9 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             call.onProgress();
         } else if (id == 0) {
             progress.note();
-            progressOfProcess.note();
+            if (role() != Role.CLIENT) { // A slow mount says nothing about a server's line.
+                progressOfProcess.note();
+            }
         }
     }
 

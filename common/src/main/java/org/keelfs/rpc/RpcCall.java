@@ -1,5 +1,6 @@
 package org.keelfs.rpc;
 
+import org.keelfs.base.TransferProgress;
 import io.netty.channel.EventLoop;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -21,6 +22,7 @@ final class RpcCall {
     private final RpcMethod method;
     private final long timeoutNs;
     private final long beganNs = System.nanoTime();
+    private final TransferProgress line;
     private final EventLoop loop;
     private final String peer;
     private final AtomicLong bytesInFlight;
@@ -46,6 +48,7 @@ final class RpcCall {
             long id,
             RpcMethod method,
             long timeoutNs,
+            TransferProgress line,
             EventLoop loop,
             String peer,
             AtomicLong bytesInFlight,
@@ -55,6 +58,7 @@ final class RpcCall {
         this.onReply = onReply;
         this.method = method;
         this.timeoutNs = timeoutNs;
+        this.line = line;
         this.loop = loop;
         this.peer = peer;
         this.bytesInFlight = bytesInFlight;
@@ -131,12 +135,15 @@ final class RpcCall {
         }
     }
 
-    /** Any slow frame of the connection counts: request or reply may wait behind it. */
+    /**
+     * Any slow frame counts: request or reply may wait behind it. So do those of other connections,
+     * as TCP may starve one connection of a full line for many seconds.
+     */
     private long leftNs() {
         long nowNs = System.nanoTime();
         long idleNs = nowNs - progressNs;
         if (link != null) {
-            idleNs = Math.min(idleNs, link.progress().idleNs());
+            idleNs = Math.min(idleNs, Math.min(link.progress().idleNs(), line.idleNs()));
         }
         return timeoutNs - Math.max(idleNs, nowNs - beganNs - EXTENSION_MAX_NS);
     }

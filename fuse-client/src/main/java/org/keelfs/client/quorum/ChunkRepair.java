@@ -92,7 +92,7 @@ final class ChunkRepair {
     /** A node that does not answer is tried now and then. So its return is noticed. */
     private void maybeCatchUp(Target target, long sinceNs, long nowNs) {
         boolean late = target.chunk.isAwaited(target.node);
-        if (late && nodes.isTransferring(target.node)) {
+        if (late && opener.deadlines().progress().isUnderWay()) {
             return; // The bytes are on their way.
         }
         long patienceNs = late ? LATE_NS : isSealed(target.chunk, target.node) ? 1 : 0;

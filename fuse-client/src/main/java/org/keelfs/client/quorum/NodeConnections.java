@@ -96,14 +96,14 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /**
-     * Whether a slow transfer to or from this node is going on. While other nodes fill the line, a
-     * node gets the time of one attempt to begin.
+     * Whether a slow transfer to or from this node is going on. While other nodes fill the line, TCP
+     * may starve this one for many seconds.
      */
     boolean isTransferring(NodeId node) {
         Dialed dialed = links.get(node);
         return dialed != null
                 && (dialed.link.isTransferring()
-                        || (dialed.link.isInFirstAttempt()
+                        || (!dialed.link.isSilent()
                                 && links.values().stream()
                                         .anyMatch(other -> other.link.isTransferring())));
     }

@@ -134,9 +134,9 @@ final class NodeLink {
                         });
     }
 
-    /** Whether the node owes answers for less than an attempt, and was not silent before. */
-    synchronized boolean isInFirstAttempt() {
-        return !silent && System.nanoTime() - waitingNs < attemptMs * 1_000_000;
+    /** Whether the last call got no answer. */
+    synchronized boolean isSilent() {
+        return silent;
     }
 
     boolean isTransferring() {
