@@ -262,6 +262,35 @@ public sealed interface ChunkChange {
         }
     }
 
+    /**
+     * The replicas of a restored row were searched. The nodes may have promised later epochs than
+     * the row knows, and may hold bytes behind the size of the file.
+     *
+     * @param at the replica set from now on; null: the chunk is missing
+     * @param epoch a fresh one
+     */
+    record Searched(ChunkId chunk, @Nullable ReplicaSet at, long epoch) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null) {
+                return null;
+            }
+            tables.putMissing(chunk, at == null);
+            if (at == null) {
+                return row;
+            }
+            ChunkRow known = Evicted.couldReach(tables, row) ? row.withExposed() : row;
+            ChunkRow found = known.foundAt(at, Math.max(epoch, row.epoch()));
+            tables.putChunk(found);
+            InodeRow file = tables.inode(row.inode());
+            if (file != null && !row.isFrozen()) {
+                raiseTrimBound(tables, file, row.index());
+            }
+            return found;
+        }
+    }
+
     /** The chunk if this is still its epoch, and the file still has the chunk there; else null. */
     private static @Nullable ChunkRow inEpoch(
             Tables tables, ChunkId chunk, InodeId inode, long index, long epoch) {

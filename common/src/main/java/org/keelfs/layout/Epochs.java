@@ -41,6 +41,11 @@ public final class Epochs {
         end = next + RANGE;
     }
 
+    /** Gives up the rest of the present range, after the counter in the tables was raised. */
+    public void skipRange() {
+        beginRange();
+    }
+
     /** The next epoch. */
     public long draw() {
         if (next == end) {

@@ -25,6 +25,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Hint;
@@ -155,6 +156,10 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
         ChunkId id = inFile ? tables.chunkAt(want.inode(), want.index()) : null;
+        Errno restored = id == null ? null : Restores.refusal(tables, id);
+        if (restored != null) {
+            return ChunkAnswer.refused(restored);
+        }
         ChunkRow row = id == null ? null : tables.chunk(id);
         Sealing sealing = id == null ? null : sealings.get(id);
         // No other session can have a lease on a file that this session has yet to create.

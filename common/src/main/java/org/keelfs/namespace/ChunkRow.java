@@ -133,6 +133,14 @@ public record ChunkRow(
         return with(epoch, true, set, epoch, references, null, 0, false);
     }
 
+    /**
+     * The chunk where its replicas were found after a restore: in a fresh epoch, and not open. A
+     * mute member stays mute, because {@link #membersSince} stays.
+     */
+    public ChunkRow foundAt(ReplicaSet set, long freshEpoch) {
+        return with(freshEpoch, false, set, membersSince, references, null, 0, exposed);
+    }
+
     /** A frozen chunk has more than one reference and no writer. */
     public boolean isFrozen() {
         return references > 1;

@@ -30,5 +30,14 @@ public enum Counter {
     /** Bytes per second that an administrator allows each node to copy; 0: as configured. */
     HEALING_RATE,
     /** Time of the last {@link RevocationRow}, milliseconds since 1970. */
-    REVOKED_MS
+    REVOKED_MS,
+    /**
+     * Not 0: the database is an older copy, and no repair has ended since. Grows when the replicas
+     * have to be searched anew ({@link Restores}).
+     */
+    RESTORE,
+    /** After a restore: the replicas of the chunks up to this id have been searched. */
+    SEARCHED_CHUNK,
+    /** The last chunk id that the restored database had drawn; 0: there was no restore. */
+    RESTORED_CHUNK
 }

@@ -62,4 +62,24 @@ public interface Tables extends NamespaceTables {
     List<RevocationRow> revocations();
 
     void putRevocation(RevocationRow row);
+
+    // ---- restores
+
+    /** The secret that signs capabilities and marks, or null before the first start. */
+    byte @Nullable [] secret();
+
+    void putSecret(byte[] secret);
+
+    /** The last log position that nodes were told of in this start of the server; 0: none. */
+    long markedPosition(long start);
+
+    void putMarkedPosition(long start, long position);
+
+    /** Whether the replicas of this chunk were not found after a restore. */
+    boolean isMissing(ChunkId id);
+
+    /** Missing chunks with an id greater than this, at most {@code limit}. */
+    List<ChunkId> missingAfter(long id, int limit);
+
+    void putMissing(ChunkId id, boolean missing);
 }

@@ -133,6 +133,7 @@ public record ClusterHealth(StatusReply status) {
     /** All problems. Those of the stored data come first. */
     public List<Concern> concerns() {
         var all = new ArrayList<Concern>();
+        addMetadata(all);
         if (status.getLostSectors() > 0) {
             String text =
                     "%,d sectors of 4 KiB have no good copy%s: keelfs fsck names the files and ranges"
@@ -178,6 +179,32 @@ public record ClusterHealth(StatusReply status) {
                             Duration.ofHours(1)));
         }
         return all;
+    }
+
+    private void addMetadata(List<Concern> all) {
+        long free = status.getMetadataFreeBytes();
+        if (free == 0 && status.getMetadataTotalBytes() > 0) {
+            String text =
+                    "the disk of the metadata server is full, and no file can be created: make room on it";
+            all.add(new Concern("metadata:full", text, Duration.ZERO));
+        } else if (free * 100 < status.getMetadataTotalBytes() * FREE_MIN) {
+            String text =
+                    "the disk of the metadata server is almost full, with %s left: make room on it"
+                            .formatted(Units.bytes(free));
+            all.add(new Concern("metadata:space", text, Duration.ZERO));
+        }
+        if (status.getRestored()) {
+            String text =
+                    "the metadata server runs on an older copy of its database, and neither deletes"
+                            + " nor heals: start all nodes, then run keelfs fsck --repair";
+            all.add(new Concern("restored", text, Duration.ZERO));
+        }
+        if (status.getMissingChunks() > 0) {
+            String text =
+                    "%,d chunks were not found after the restore: keelfs fsck names their files"
+                            .formatted(status.getMissingChunks());
+            all.add(new Concern("missing", text, Duration.ofMinutes(1)));
+        }
     }
 
     private void addNode(List<Concern> all, NodeStatus node) {

@@ -12,7 +12,7 @@ import org.keelfs.base.Invariant;
  * XATTR inode:8 name            MAP inode:8 index:4 or :8   CHUNK, GARBAGE chunk:8
  * PIN 1 inode:8 session:8 and 2 session:8 inode:8           SESSION session:8
  * REPLY session:8 sequence:8    CLUSTER 1 volume:4, 2 node:4, 3 counter:1, 4 name
- * REMOVAL inode:8
+ * REMOVAL inode:8               CLUSTER 8 start:8, 9 chunk:8, 10
  * </pre>
  *
  * A chunk index below 2^31 takes four bytes, and its first bit is 0. A greater index takes eight
@@ -25,6 +25,10 @@ final class Keys {
     static final byte NODE = 2;
     static final byte COUNTER = 3;
     static final byte REVOCATION = 4;
+
+    static final byte START = 8;
+    static final byte MISSING = 9;
+    static final byte SECRET = 10;
 
     private static final long LONG_INDEX = Long.MIN_VALUE;
 

@@ -209,6 +209,7 @@ public final class StoredTables implements Tables {
     @Override
     public void deleteChunk(ChunkId id) {
         keys.delete(Family.CHUNK, Keys.of(id.value()));
+        putMissing(id, false);
     }
 
     @Override
@@ -397,6 +398,51 @@ public final class StoredTables implements Tables {
     @Override
     public void putCounter(Counter counter, long value) {
         keys.put(Family.CLUSTER, Keys.counter(counter.ordinal()), Keys.of(value));
+    }
+
+    @Override
+    public byte @Nullable [] secret() {
+        return keys.get(Family.CLUSTER, new byte[] {Keys.SECRET});
+    }
+
+    @Override
+    public void putSecret(byte[] secret) {
+        keys.put(Family.CLUSTER, new byte[] {Keys.SECRET}, secret);
+    }
+
+    @Override
+    public long markedPosition(long start) {
+        byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.START, start));
+        return value == null ? 0 : Keys.longAt(value, 0);
+    }
+
+    @Override
+    public void putMarkedPosition(long start, long position) {
+        keys.put(Family.CLUSTER, Keys.of(Keys.START, start), Keys.of(position));
+    }
+
+    @Override
+    public boolean isMissing(ChunkId id) {
+        return keys.get(Family.CLUSTER, Keys.of(Keys.MISSING, id.value())) != null;
+    }
+
+    @Override
+    public List<ChunkId> missingAfter(long id, int limit) {
+        return scan(
+                Family.CLUSTER,
+                new byte[] {Keys.MISSING},
+                Keys.of(Keys.MISSING, id + 1),
+                limit,
+                (key, _) -> new ChunkId(Keys.longAt(key, 1)));
+    }
+
+    @Override
+    public void putMissing(ChunkId id, boolean missing) {
+        if (missing) {
+            keys.put(Family.CLUSTER, Keys.of(Keys.MISSING, id.value()), PRESENT);
+        } else if (isMissing(id)) {
+            keys.delete(Family.CLUSTER, Keys.of(Keys.MISSING, id.value()));
+        }
     }
 
     private <R> List<R> clusterRows(byte kind, BiFunction<byte[], byte[], R> decode) {

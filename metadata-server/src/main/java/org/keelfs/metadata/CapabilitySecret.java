@@ -1,41 +1,34 @@
 package org.keelfs.metadata;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import com.google.protobuf.ByteString;
 import java.security.SecureRandom;
-import org.keelfs.base.AtomicFile;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.namespace.Tables;
 import org.keelfs.security.capability.CapabilityKeys;
 
 /**
- * The secret that signs capabilities. The secret has a file of its own, which only its owner can
- * read.
+ * Answers the secret that signs capabilities and marks. The secret is a row, so each copy of the
+ * database can check the marks that nodes show.
+ *
+ * @param fresh the secret if there is none yet
  */
-final class CapabilitySecret {
-    private static final String FILE = "capability.key";
+record CapabilitySecret(ByteString fresh) implements MetadataCommand<byte[]> {
+    /** Reads the secret. A new one is durable before it is used. */
+    static CapabilityKeys loadOrCreate(MetadataLog log) {
+        byte[] fresh = new byte[CapabilityKeys.KEY_BYTES];
+        new SecureRandom().nextBytes(fresh);
+        return new CapabilityKeys(
+                log.submitForced(new CapabilitySecret(ByteString.copyFrom(fresh))).join());
+    }
 
-    private CapabilitySecret() {}
-
-    /**
-     * Reads the secret. Without a file it makes a new secret, and stores it durably before using
-     * it.
-     */
-    static CapabilityKeys loadOrCreate(Path directory) throws IOException {
-        Path file = directory.resolve(FILE);
-        if (!Files.exists(file)) {
-            byte[] secret = new byte[CapabilityKeys.KEY_BYTES];
-            new SecureRandom().nextBytes(secret);
-            AtomicFile.write(file, secret, "rw-------");
+    @Override
+    public byte[] apply(Tables tables) {
+        byte[] secret = tables.secret();
+        if (secret == null) {
+            secret = fresh.toByteArray();
+            tables.putSecret(secret);
         }
-        byte[] secret = Files.readAllBytes(file);
-        if (secret.length != CapabilityKeys.KEY_BYTES) {
-            throw new IOException(
-                    file
-                            + " has "
-                            + secret.length
-                            + " bytes instead of "
-                            + CapabilityKeys.KEY_BYTES);
-        }
-        return new CapabilityKeys(secret);
+        return secret;
     }
 }

@@ -21,6 +21,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.wire.MessageLimits;
@@ -42,6 +43,7 @@ final class ClusterStatus {
     private final ReplicaCensus census;
     private final Healer healer;
     private final Sessions sessions;
+    private final ServerDisk disk;
 
     ClusterStatus(
             MetadataLog log,
@@ -50,7 +52,8 @@ final class ClusterStatus {
             LeaseTable leases,
             ReplicaCensus census,
             Healer healer,
-            Sessions sessions) {
+            Sessions sessions,
+            ServerDisk disk) {
         this.log = log;
         this.clock = clock;
         this.nodes = nodes;
@@ -58,6 +61,7 @@ final class ClusterStatus {
         this.census = census;
         this.healer = healer;
         this.sessions = sessions;
+        this.disk = disk;
     }
 
     /**
@@ -71,6 +75,8 @@ final class ClusterStatus {
                         .setSessions(leases.sessionCount())
                         .setLeases(leases.leaseCount())
                         .setForcedPosition(log.forcedPosition())
+                        .setMetadataTotalBytes(disk.totalBytes())
+                        .setMetadataFreeBytes(disk.freeBytes())
                         .setHealingChunks(healer.movingChunks())
                         .setHealedChunks(healer.progress().chunks())
                         .setHealedBytes(healer.progress().bytes())
@@ -87,6 +93,10 @@ final class ClusterStatus {
         log.read(
                 tables ->
                         reply.setInodes(tables.counter(Counter.LIVE_INODES))
+                                .setRestored(Restores.isPending(tables))
+                                .setMissingChunks(
+                                        tables.missingAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
+                                                .size())
                                 .setChunks(
                                         Math.max(tables.counter(Counter.LIVE_CHUNKS), shortCount))
                                 .setGarbageChunks(

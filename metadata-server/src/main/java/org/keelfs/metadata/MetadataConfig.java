@@ -122,6 +122,12 @@ public record MetadataConfig(
                         max = 65_536)
                 int storeLogMib,
         @Setting(
+                        doc =
+                                "Space on the disk of the store that new names and attributes never get, MiB",
+                        value = "256",
+                        max = 2_000_000_000)
+                int storeReserveMib,
+        @Setting(
                         doc = "Threads that move bytes on the network; 0: 1 or 2, by processors",
                         value = "0",
                         max = 256)

@@ -8,6 +8,7 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.ChunkId;
@@ -53,6 +54,8 @@ final class MetadataService implements RpcHandler {
     private final NodeService nodes;
     private final Fsck fsck;
     private final CertificateService certificates;
+    private final LogMarks marks;
+    private final ServerDisk disk;
     private final long incarnation;
 
     MetadataService(
@@ -69,6 +72,8 @@ final class MetadataService implements RpcHandler {
             NodeService nodes,
             Fsck fsck,
             CertificateService certificates,
+            LogMarks marks,
+            ServerDisk disk,
             long incarnation) {
         this.executor = executor;
         this.log = log;
@@ -83,6 +88,8 @@ final class MetadataService implements RpcHandler {
         this.nodes = nodes;
         this.fsck = fsck;
         this.certificates = certificates;
+        this.marks = marks;
+        this.disk = disk;
         this.incarnation = incarnation;
     }
 
@@ -109,7 +116,7 @@ final class MetadataService implements RpcHandler {
         return switch (rpc.method()) {
             case OPEN_SESSION -> {
                 var request = rpc.decode(OpenSessionRequest.parser());
-                yield () -> sessionService.open(rpc, request);
+                yield () -> open(rpc, request);
             }
             case RENEW -> {
                 var request = rpc.decode(RenewRequest.parser());
@@ -124,7 +131,7 @@ final class MetadataService implements RpcHandler {
             }
             case SUBMIT -> {
                 var request = rpc.decode(SubmitRequest.parser());
-                yield () -> submits.submit(rpc, session(rpc, request.getSession()), request);
+                yield () -> submit(rpc, session(rpc, request.getSession()), request);
             }
             case FORCE -> {
                 var request = rpc.decode(ForceRequest.parser());
@@ -211,6 +218,27 @@ final class MetadataService implements RpcHandler {
         }
     }
 
+    private void open(RpcRequest rpc, OpenSessionRequest request) {
+        requireNodesHeard();
+        sessionService.open(rpc, request);
+    }
+
+    /** Only the nodes can tell that the database is an older copy. */
+    private void requireNodesHeard() {
+        if (!marks.hasHeardMost()) {
+            throw new RpcException(
+                    RpcStatus.BUSY,
+                    "the metadata server has started, and waits for the storage nodes");
+        }
+    }
+
+    private void submit(RpcRequest rpc, Session session, SubmitRequest request) {
+        if (disk.holdsBack(request)) {
+            throw new RpcException(RpcStatus.BUSY, "the disk of the metadata server is full");
+        }
+        submits.submit(rpc, session, request);
+    }
+
     private void force(RpcRequest rpc, ForceRequest request) {
         if (request.getServerIncarnation() != incarnation) {
             rpc.fail(
@@ -236,6 +264,7 @@ final class MetadataService implements RpcHandler {
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
+        requireNodesHeard();
         var asker = new Layouts.Asker(session.id(), session.volume(), session.subject());
         CallAnswers.send(rpc, layouts.layout(asker, request));
     }

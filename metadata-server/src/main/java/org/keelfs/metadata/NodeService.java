@@ -1,5 +1,8 @@
 package org.keelfs.metadata;
 
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -18,11 +21,13 @@ import org.keelfs.metadata.heal.PutNodeCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.repair.Healer;
+import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
@@ -37,7 +42,6 @@ import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -58,6 +62,7 @@ final class NodeService {
     private final CapabilityKeys keys;
     private final CapabilityIssuer issuer;
     private final Healer healer;
+    private final LogMarks marks;
     private final int heartbeatMs;
 
     NodeService(
@@ -71,6 +76,7 @@ final class NodeService {
             CapabilityKeys keys,
             CapabilityIssuer issuer,
             Healer healer,
+            LogMarks marks,
             int heartbeatMs) {
         this.log = log;
         this.executor = executor;
@@ -82,6 +88,7 @@ final class NodeService {
         this.keys = keys;
         this.issuer = issuer;
         this.healer = healer;
+        this.marks = marks;
         this.heartbeatMs = heartbeatMs;
     }
 
@@ -120,12 +127,7 @@ final class NodeService {
             throw new RpcException(
                     RpcStatus.REFUSED, "a node has a store identity, a name, a host and a port");
         }
-        var answer =
-                NodeAdmission.decide(
-                        nodes.known(rpc.peer(), clock.nanoTime()),
-                        rpc.peer().commonName(),
-                        request,
-                        epochs.draw());
+        var answer = decide(rpc.peer(), request);
         switch (answer) {
             case NodeAdmission.Answer.Refused(String reason, boolean busy) -> {
                 limited.say(
@@ -137,6 +139,21 @@ final class NodeService {
         }
     }
 
+    private NodeAdmission.Answer decide(RpcPeer peer, RegisterNodeRequest request) {
+        NodeId former = marks.onRegistration(request, peer.commonName());
+        var known = new ArrayList<>(nodes.known(peer, clock.nanoTime()));
+        if (former != null && request.getStartsCount() > 0) {
+            known.add(NodeAdmission.former(former, request));
+            known.sort(Comparator.comparing(each -> each.row().id()));
+        }
+        int last = Math.toIntExact(log.read(tables -> tables.counter(Counter.NODE)));
+        var answer = NodeAdmission.decide(known, peer.commonName(), request, epochs.draw(), last);
+        if (former != null && answer instanceof NodeAdmission.Answer.Admitted) {
+            marks.onReadmitted();
+        }
+        return answer;
+    }
+
     /** The table changes first: the next registration depends on it. */
     private void admit(RpcRequest rpc, RegisterNodeRequest request, NodeRow row) {
         var before = nodes.node(row.id());
@@ -146,10 +163,11 @@ final class NodeService {
         CallAnswers.send(
                 rpc,
                 record(row)
-                        .thenApplyAsync(
-                                _ -> {
+                        .thenCombineAsync(
+                                marks.markFor(row),
+                                (_, mark) -> {
                                     log(row, lost);
-                                    return admission(row);
+                                    return admission(row).toBuilder().setMark(mark).build();
                                 },
                                 executor));
     }
@@ -233,17 +251,17 @@ final class NodeService {
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
         reply.addAllKeys(keys.keysFor(id, issuer.serverTimeMs()));
-        if (log.read(tables -> tables.counter(Counter.REVOKED_MS)) != request.getRevokedMs()) {
-            log.read(tables -> tables.revocations())
-                    .forEach(
-                            revoked ->
-                                    reply.addRevocations(
-                                            Revocation.newBuilder()
-                                                    .setName(revoked.name())
-                                                    .setUntilMs(revoked.untilMs())));
+        long revokedMs = log.read(tables -> tables.counter(Counter.REVOKED_MS));
+        if (revokedMs != request.getRevokedMs()) {
+            reply.setRevokedMs(revokedMs);
+            log.read(Tables::revocations).forEach(each -> reply.addRevocations(marks.signed(each)));
         }
         CallAnswers.send(
-                rpc, garbage.dropsFor(id).thenApply(drops -> reply.addAllDrops(drops).build()));
+                rpc,
+                garbage.dropsFor(id)
+                        .thenCombine(
+                                marks.markFor(row),
+                                (drops, mark) -> reply.addAllDrops(drops).setMark(mark).build()));
     }
 
     private static NodeReport report(HeartbeatRequest request, Set<ChunkId> unreadable) {

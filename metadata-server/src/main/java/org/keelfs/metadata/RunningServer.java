@@ -48,6 +48,7 @@ import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.repair.Healer;
+import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.metrics.Meters;
@@ -56,6 +57,7 @@ import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcHandler;
@@ -109,14 +111,16 @@ public final class RunningServer implements AutoCloseable {
         this.onFatal = onFatal;
         try {
             TlsIdentity identity = readIdentity();
+            ServerDisk.requireMounted(config);
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
-            CapabilityKeys keys = CapabilitySecret.loadOrCreate(config.dataDir());
             ScheduledExecutorService timer =
                     Executors.newSingleThreadScheduledExecutor(
                             Thread.ofPlatform().daemon().name("metadata-tick").factory());
             opened(timer::shutdownNow);
             LocalLog log = openLog();
+            CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
+            var disk = ServerDisk.inUse(config);
             var serial = new SerialExecutor(this::onFailure);
             this.transport =
                     opened(
@@ -133,7 +137,7 @@ public final class RunningServer implements AutoCloseable {
                             serial.execute(task);
                         }
                     };
-            RpcHandler service = wire(new Base(log, serial, executor, keys), timer);
+            RpcHandler service = wire(new Base(log, serial, executor, keys, disk), timer);
             this.address =
                     opened(
                                     transport.listen(
@@ -176,7 +180,11 @@ public final class RunningServer implements AutoCloseable {
 
     /** The parts that all other parts need. */
     private record Base(
-            LocalLog log, SerialExecutor serial, Executor executor, CapabilityKeys keys) {}
+            LocalLog log,
+            SerialExecutor serial,
+            Executor executor,
+            CapabilityKeys keys,
+            ServerDisk disk) {}
 
     private RpcHandler wire(Base base, ScheduledExecutorService timer) throws IOException {
         Clock clock = Clock.SYSTEM;
@@ -184,12 +192,11 @@ public final class RunningServer implements AutoCloseable {
         Executor executor = base.executor();
         var epochs = ReserveEpochsCommand.epochsOf(log);
         long incarnation = epochs.first();
-        NodeTable nodes = nodeTable(log);
+        var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
         var census = new ReplicaCensus(log, nodes, clock);
         var sessions = new Sessions(config.sessionsMax());
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
-        var signer = new CapabilitySigner(base.keys());
-        var issuer = new CapabilityIssuer(signer, clock, config.capabilityMs());
+        var issuer = issuer(base);
         var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
@@ -200,12 +207,13 @@ public final class RunningServer implements AutoCloseable {
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
-        var garbage =
-                new Garbage(log, executor, nodes, epochs, fencer, healer::needs, healer::lost);
+        var garbage = garbage(base, nodes, epochs, fencer, healer);
         var submits = new SubmitService(log, executor, leases, epochs, fencer, ends, incarnation);
         recoverSessions(log, sessions, leases);
         startTicks(base, timer, leases::tick, locks::tick);
-        Fsck fsck = fsck(base, nodes, links, issuer, leases, healer, garbage);
+        var certificates = certificates(base, sessions, leases);
+        LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
+        Fsck fsck = fsck(base, nodes, links, issuer, leases, healer, garbage, epochs, marks);
         startTicks(base, timer, layouts::tick, removals::tick, census::tick);
         var probes = new NodeProbes(executor, clock, nodes, links);
         var orders = new NodeOrders(log, executor, clock, nodes, census, probes, healer);
@@ -229,6 +237,7 @@ public final class RunningServer implements AutoCloseable {
                         layouts,
                         nodes,
                         issuer,
+                        base.disk(),
                         incarnation),
                 new ReadService(log, leases, neighbours),
                 submits,
@@ -238,21 +247,57 @@ public final class RunningServer implements AutoCloseable {
                         clock,
                         nodes,
                         healer,
-                        new ClusterStatus(log, clock, nodes, table, census, healer, sessions),
+                        new ClusterStatus(
+                                log, clock, nodes, table, census, healer, sessions, base.disk()),
                         new Blockers(table, lockTable, neighbours, sessions, clock),
                         sessions,
                         healingRate()),
-                nodeService(base, epochs, nodes, orders, garbage, issuer, healer),
+                nodeService(base, epochs, nodes, orders, garbage, issuer, healer, marks),
                 fsck,
-                certificates(base, sessions, leases),
+                certificates,
+                marks,
+                base.disk(),
                 incarnation);
     }
 
-    private NodeTable nodeTable(LocalLog log) {
-        return new NodeTable(
-                log.read(tables -> tables.nodes()),
-                TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs()),
-                Clock.SYSTEM.nanoTime());
+    private CapabilityIssuer issuer(Base base) {
+        var signer = new CapabilitySigner(base.keys());
+        return new CapabilityIssuer(signer, Clock.SYSTEM, config.capabilityMs());
+    }
+
+    private static Garbage garbage(
+            Base base, NodeTable nodes, Epochs epochs, Fencer fencer, Healer healer) {
+        return new Garbage(
+                base.log(), base.executor(), nodes, epochs, fencer, healer::needs, healer::lost);
+    }
+
+    private long heartbeatNs() {
+        return TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs());
+    }
+
+    private LogMarks marks(
+            Base base,
+            NodeTable nodes,
+            Epochs epochs,
+            Sessions sessions,
+            LeaseDriver leases,
+            CertificateService certificates) {
+        Runnable endSessions =
+                () ->
+                        List.copyOf(sessions.all())
+                                .forEach(
+                                        s ->
+                                                leases.evictNow(
+                                                        s.id(), "the database is an older copy"));
+        return new LogMarks(
+                base.log(),
+                Clock.SYSTEM,
+                nodes,
+                epochs,
+                base.keys(),
+                heartbeatNs(),
+                endSessions,
+                certificates::refuseRevoked);
     }
 
     private NodeLinks links(NodeTable nodes) {
@@ -328,7 +373,8 @@ public final class RunningServer implements AutoCloseable {
             NodeOrders orders,
             Garbage garbage,
             CapabilityIssuer issuer,
-            Healer healer) {
+            Healer healer,
+            LogMarks marks) {
         return new NodeService(
                 base.log(),
                 base.executor(),
@@ -340,6 +386,7 @@ public final class RunningServer implements AutoCloseable {
                 base.keys(),
                 issuer,
                 healer,
+                marks,
                 config.heartbeatMs());
     }
 
@@ -350,7 +397,9 @@ public final class RunningServer implements AutoCloseable {
             CapabilityIssuer issuer,
             LeaseDriver leases,
             Healer healer,
-            Garbage garbage) {
+            Garbage garbage,
+            Epochs epochs,
+            LogMarks marks) {
         ExecutorService thread =
                 Executors.newSingleThreadExecutor(
                         Thread.ofPlatform().daemon().name("metadata-fsck").factory());
@@ -365,7 +414,9 @@ public final class RunningServer implements AutoCloseable {
                 issuer,
                 leases,
                 healer,
-                garbage);
+                garbage,
+                epochs,
+                marks);
     }
 
     private LeaseTableConfig leaseTimes() {
@@ -403,7 +454,7 @@ public final class RunningServer implements AutoCloseable {
         long mib = 1L << 20;
         return opened(
                 LocalLog.open(
-                        config.dataDir().resolve("store"),
+                        ServerDisk.database(config),
                         new StoreBudget(
                                 config.storeCacheMib() * mib,
                                 config.storeMemtableMib() * mib,

@@ -74,6 +74,7 @@ final class SessionService {
     private final Layouts layouts;
     private final NodeTable nodes;
     private final CapabilityIssuer issuer;
+    private final ServerDisk disk;
     private final long incarnation;
 
     SessionService(
@@ -86,6 +87,7 @@ final class SessionService {
             Layouts layouts,
             NodeTable nodes,
             CapabilityIssuer issuer,
+            ServerDisk disk,
             long incarnation) {
         this.log = log;
         this.executor = executor;
@@ -96,6 +98,7 @@ final class SessionService {
         this.layouts = layouts;
         this.nodes = nodes;
         this.issuer = issuer;
+        this.disk = disk;
         this.incarnation = incarnation;
     }
 
@@ -244,6 +247,7 @@ final class SessionService {
                 OpenSessionReply.newBuilder()
                         .setSession(id.value())
                         .setLeaseTermMs(config.leaseTermMs())
+                        .setDiskFull(disk.isFull())
                         .setRenewMs(config.renewMs())
                         .setServerTimeMs(issuer.serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
@@ -281,6 +285,7 @@ final class SessionService {
                 RenewReply.newBuilder()
                         .setServerTimeMs(issuer.serverTimeMs())
                         .setForcedPosition(log.forcedPosition())
+                        .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
                         .build());
     }

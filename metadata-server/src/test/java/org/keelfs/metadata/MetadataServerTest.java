@@ -220,8 +220,8 @@ class MetadataServerTest {
             assertTrue(epoch > lastEpoch);
             lastEpoch = epoch;
             server.restart();
-            awaitReopened(a);
             server.registerNodes(3);
+            awaitReopened(a);
         }
     }
 

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
@@ -59,6 +60,10 @@ final class TestServer implements AutoCloseable {
     private final Path directory;
     private final AtomicReference<Throwable> fatal = new AtomicReference<>();
     private final List<AutoCloseable> opened = new ArrayList<>();
+
+    /** Other settings for the next start. */
+    final Map<String, String> changed = new HashMap<>();
+
     private RunningServer server;
 
     /** With short terms, and nobody who is abandoned; its volume is "main". */
@@ -73,6 +78,7 @@ final class TestServer implements AutoCloseable {
     private void start(int port) throws IOException {
         Path pki = directory.resolve("pki");
         var given = new java.util.TreeMap<String, String>(SETTINGS);
+        given.putAll(changed);
         given.put("port", Integer.toString(port));
         given.put("data-dir", directory.resolve("data").toString());
         given.put("authority", pki.toString());
@@ -85,9 +91,17 @@ final class TestServer implements AutoCloseable {
 
     /** The same store under the same port. */
     void restart() throws IOException {
-        int port = server.address().getPort();
+        stop();
+        start();
+    }
+
+    void stop() {
         server.close();
-        start(port);
+    }
+
+    /** Starts a stopped server again, under the same port. */
+    void start() throws IOException {
+        start(server.address().getPort());
     }
 
     RpcClient connect(String name, Role role, org.keelfs.rpc.RpcHandler incoming)

@@ -92,6 +92,7 @@ final class MetadataLink implements AutoCloseable {
     private final Consumer<HeartbeatRequest.Builder> disk;
     private final Consumer<Map<String, Long>> refuse;
     private final Consumer<Throwable> onFatal;
+    private final ServerState kept;
     private final Thread thread;
     private final CountDownLatch stopped = new CountDownLatch(1);
 
@@ -107,7 +108,7 @@ final class MetadataLink implements AutoCloseable {
     private final long startedAtNs = System.nanoTime();
     private boolean silent;
 
-    /** Of the last revocation that this node knows. */
+    /** Of the last answer with revocations. */
     private long revokedMs;
 
     /** The last answer ordered many chunks to be dropped, so there may be more. */
@@ -142,6 +143,8 @@ final class MetadataLink implements AutoCloseable {
         this.disk = disk;
         this.refuse = refuse;
         this.onFatal = onFatal;
+        this.kept = new ServerState(config.dataDir());
+        refuseRevoked();
         this.thread = new Thread(this::run, "metadata-link");
         thread.setDaemon(true);
         thread.start();
@@ -196,7 +199,7 @@ final class MetadataLink implements AutoCloseable {
         var reply =
                 call(
                         RpcMethod.REGISTER_NODE,
-                        RegisterNodeRequest.newBuilder()
+                        kept.show(RegisterNodeRequest.newBuilder())
                                 .setName(config.name())
                                 .setHost(config.reachableHost())
                                 .setPort(port)
@@ -219,6 +222,8 @@ final class MetadataLink implements AutoCloseable {
             onRefused(reply.getRefused(), reply.getBusy());
             return;
         }
+        kept.onMark(reply.getMark());
+        revokedMs = 0; // Another database may count otherwise.
         store.registered(
                 reply.getNode(), MutenessCodec.decode(reply.getMute()), reply.getRegistration());
         learn(reply.getServerTimeMs(), reply.getKeysList());
@@ -281,20 +286,22 @@ final class MetadataLink implements AutoCloseable {
             return;
         }
         learn(reply.getServerTimeMs(), reply.getKeysList());
-        learn(reply.getRevocationsList());
+        if (reply.getRevocationsCount() > 0) {
+            revokedMs = kept.onRevocations(reply.getRevocationsList()) ? reply.getRevokedMs() : 0;
+            refuseRevoked();
+        }
+        kept.onMark(reply.getMark());
         drops.onTold(dropped);
         drops.onDrops(reply.getDropsList());
         dropping = reply.getDropsCount() >= MANY_DROPS;
     }
 
-    private void learn(List<Revocation> revocations) {
-        if (!revocations.isEmpty()) {
-            refuse.accept(
-                    revocations.stream()
-                            .collect(
-                                    Collectors.toMap(Revocation::getName, Revocation::getUntilMs)));
-            revokedMs = revocations.stream().mapToLong(Revocation::getUntilMs).max().getAsLong();
-        }
+    private void refuseRevoked() {
+        refuse.accept(
+                kept.revocations().stream()
+                        .collect(
+                                Collectors.toMap(
+                                        Revocation::getName, Revocation::getUntilMs, Math::max)));
     }
 
     private void learn(long serverTimeMs, List<NodeKey> keys) {

@@ -2,6 +2,7 @@ package org.keelfs.security.capability;
 
 import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.security.InvalidKeyException;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -55,6 +56,17 @@ public final class CapabilityKeys {
         ByteBuffer input = ByteBuffer.allocate(LABEL.length + 8);
         input.put(LABEL).putInt(node.value()).putInt(keyId);
         return mac(master).doFinal(input.array());
+    }
+
+    /**
+     * HMAC-SHA256 of a message that only the metadata server checks again.
+     *
+     * @param label the kind of message; no label begins with another one
+     */
+    public ByteString authenticate(String label, ByteString message) {
+        Mac mac = mac(master);
+        mac.update(label.getBytes(StandardCharsets.US_ASCII));
+        return ByteString.copyFrom(mac.doFinal(message.toByteArray()));
     }
 
     /**

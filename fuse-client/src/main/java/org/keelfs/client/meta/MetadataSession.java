@@ -85,6 +85,7 @@ public final class MetadataSession implements AutoCloseable {
     private volatile @Nullable OpenSession session;
 
     private volatile long serverAheadMs;
+    private volatile boolean serverFull;
     private final CountDownLatch ended = new CountDownLatch(1);
     private volatile boolean closed;
     private @Nullable ScheduledFuture<?> renewal;
@@ -153,6 +154,11 @@ public final class MetadataSession implements AutoCloseable {
     /** Nanoseconds for which leases may still be used, also if the machine sleeps, or 0. */
     public long leasesLeftNs() {
         return Math.max(0, term.leftNs());
+    }
+
+    /** Whether the server's disk has only its reserve left, as of the last renewal. */
+    public boolean isServerFull() {
+        return serverFull;
     }
 
     /** Server time, milliseconds since 1970. */
@@ -426,6 +432,7 @@ public final class MetadataSession implements AutoCloseable {
             long askedNs = clock.sinceBootNs();
             OpenSessionReply reply = opener.open();
             session = new OpenSession(reply);
+            serverFull = reply.getDiskFull();
             noteServerTime(reply.getServerTimeMs());
             term.end();
             term.extend(askedNs, reply.getLeaseTermMs());
@@ -491,6 +498,7 @@ public final class MetadataSession implements AutoCloseable {
             term.extend(askedNs, s.leaseTermMs);
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
+            serverFull = reply.getDiskFull();
             s.newestIncarnation = reply.getServerIncarnation();
             s.commands.onForced(reply.getServerIncarnation(), reply.getForcedPosition());
             if (s.isBehind() && s.recovering.compareAndSet(false, true)) {

@@ -25,6 +25,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CommandQueue.Batch;
@@ -32,9 +33,11 @@ import org.keelfs.namespace.CommandQueue.Item;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
@@ -492,6 +495,14 @@ public final class NamespaceWriter {
 
     /** A command that begins now. */
     public IssuedCommand issue(Caller caller, NamespaceCommand<?> command) {
+        boolean grows =
+                command instanceof CreateCommand
+                        || command instanceof LinkCommand
+                        || command instanceof SetXattrCommand
+                        || command instanceof CloneCommand;
+        if (grows && session.isServerFull()) {
+            throw new FsException(Errno.ENOSPC, "the disk of the metadata server is full");
+        }
         return new IssuedCommand(caller, clock.wallNs(), command);
     }
 

@@ -101,6 +101,7 @@ final class CommandLineTest {
             Path metadata =
                     changed(
                             "metadata1",
+                            "name: other",
                             port,
                             "metrics-port: 0",
                             "data-dir: \"" + directory.resolve("other-metadata") + "\"");
@@ -234,7 +235,12 @@ final class CommandLineTest {
     void theStoreOfAMetadataServerStartedByHandIsPrivate() throws IOException {
         Path store = fresh("open metadata");
         Path config =
-                changed("metadata1", "port: 0", "metrics-port: 0", "data-dir: \"" + store + "\"");
+                changed(
+                        "metadata1",
+                        "name: open",
+                        "port: 0",
+                        "metrics-port: 0",
+                        "data-dir: \"" + store + "\"");
         String started =
                 """
      umask 022; chmod 755 '%1$s'

@@ -18,6 +18,7 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.Tables;
 import org.slf4j.Logger;
@@ -52,6 +53,7 @@ final class CheckRun implements Runnable {
         String failed = "";
         try {
             checkTables();
+            checkRestore();
             checkReplicas();
             tellLostBytes();
         } catch (CancellationException | InterruptedException _) {
@@ -105,6 +107,38 @@ final class CheckRun implements Runnable {
         }
         tell(repaired, true);
         return tried;
+    }
+
+    // ---- a restored database ----
+
+    private void checkRestore() throws InterruptedException {
+        if (parts.log().read(Restores::isPending)) {
+            var search = new ReplicaSearch(parts, report);
+            search.run();
+            boolean ended = repairs && search.endRestore();
+            String next =
+                    search.silent().isEmpty()
+                            ? "--repair accepts it, and deletes the data of all later files"
+                            : "start or remove the nodes "
+                                    + search.silent().stream().map(NodeId::value).toList();
+            String detail = "the database is an older copy" + (ended ? "" : "; " + next);
+            tell(List.of(new Finding(Finding.Kind.RESTORED, null, null, detail, null)), ended);
+        }
+        var missing = new ListedFindings<Finding>(_ -> false);
+        List<ChunkRow> rows = parts.log().read(tables -> ReplicaSearch.missingAfter(tables, 0));
+        while (!rows.isEmpty()) {
+            for (ChunkRow row : rows) {
+                String detail =
+                        row.id()
+                                + ": not found after the restore; the file may have been deleted since the copy";
+                missing.add(new Finding(Finding.Kind.LOST, row.inode(), row.id(), detail, null));
+            }
+            report.onRows(0);
+            long last = rows.getLast().id().value();
+            rows = parts.log().read(tables -> ReplicaSearch.missingAfter(tables, last));
+        }
+        tell(missing.listed(), false);
+        report.addLeft(missing.others());
     }
 
     // ---- replicas ----

@@ -38,6 +38,9 @@ record Finding(
         /** A chunk with a wrong number of references. */
         REFERENCES,
         COUNTER,
+
+        /** The database is an older copy. */
+        RESTORED,
         /** A chunk without any replica. */
         LOST,
         /** Sectors that no replica can read. */

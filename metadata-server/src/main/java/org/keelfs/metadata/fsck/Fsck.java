@@ -1,12 +1,14 @@
 package org.keelfs.metadata.fsck;
 
 import java.util.Set;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.NodeLinks;
 import org.keelfs.metadata.heal.NodeTable;
@@ -15,10 +17,15 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.repair.Healer;
 import org.keelfs.model.ChunkId;
+import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.Restores;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Runs checks for administrators, and between them brings nodes up to date that come back. There is
@@ -26,11 +33,22 @@ import org.keelfs.wire.proto.MetadataProto.FsckRequest;
  * Confined to the service's executor.
  */
 public final class Fsck {
+    private static final Logger LOG = LoggerFactory.getLogger(Fsck.class);
+
+    /** Time between two searches for missing chunks while the same nodes live. */
+    private static final long SEARCH_PAUSE_NS = 60_000_000_000L;
+
     private final ExecutorService thread;
     private final Garbage garbage;
     private final Parts parts;
     private @Nullable Report last;
     private Future<?> catchUp = CompletableFuture.completedFuture(null);
+
+    /** The state in which the last search for replicas began. */
+    private record SearchState(long restore, Set<NodeId> living) {}
+
+    private @Nullable SearchState searched;
+    private long searchedNs;
 
     /** Parts of the server that a check uses. The executor owns all but the log and the clock. */
     record Parts(
@@ -40,7 +58,9 @@ public final class Fsck {
             NodeTable nodes,
             Healer healer,
             ReplicaQuery query,
-            RowRepairs rowRepairs) {}
+            RowRepairs rowRepairs,
+            Epochs epochs,
+            LogMarks marks) {}
 
     /**
      * @param thread runs the checks one after another
@@ -55,7 +75,9 @@ public final class Fsck {
             CapabilityIssuer issuer,
             LeaseDriver leases,
             Healer healer,
-            Garbage garbage) {
+            Garbage garbage,
+            Epochs epochs,
+            LogMarks marks) {
         this.thread = thread;
         this.garbage = garbage;
         this.parts =
@@ -66,11 +88,17 @@ public final class Fsck {
                         nodes,
                         healer,
                         new ReplicaQuery(clock, nodes, links, issuer),
-                        new RowRepairs(log, executor, clock, leases));
+                        new RowRepairs(log, executor, clock, leases),
+                        epochs,
+                        marks);
     }
 
     /** Begins to compare the replicas of nodes that may have missed writes. */
     public void tick() {
+        if (parts.log().read(Restores::isPending)) {
+            maybeSearch();
+            return;
+        }
         if (parts.healer().bytesPerSecond() == 0) {
             catchUp.cancel(true); // An administrator who pauses healing wants no copies.
             return;
@@ -83,6 +111,36 @@ public final class Fsck {
         Set<ChunkId> missed = parts.nodes().chunksToCompare(nowNs);
         if (!due.isEmpty() || !missed.isEmpty()) {
             catchUp = thread.submit(new NodeCatchUp(parts, due, missed));
+        }
+    }
+
+    /** The search runs without an order, because old files cannot be read before it. */
+    private void maybeSearch() {
+        long nowNs = parts.clock().nanoTime();
+        long restore = parts.log().read(tables -> tables.counter(Counter.RESTORE));
+        var state = new SearchState(restore, parts.nodes().living(nowNs));
+        boolean due = !state.equals(searched) || nowNs - searchedNs > SEARCH_PAUSE_NS;
+        if (due && catchUp.isDone()) {
+            searched = state;
+            searchedNs = nowNs;
+            catchUp = thread.submit(this::search);
+        }
+    }
+
+    private void search() {
+        try {
+            new ReplicaSearch(
+                            parts,
+                            _ -> {
+                                if (Thread.currentThread().isInterrupted()) {
+                                    throw new CancellationException();
+                                }
+                            })
+                    .run();
+        } catch (CancellationException | InterruptedException _) {
+            // A check has begun, which goes on with the search, or the server stops.
+        } catch (RuntimeException e) {
+            LOG.warn("The search for replicas has failed. The next try is in a minute", e);
         }
     }
 

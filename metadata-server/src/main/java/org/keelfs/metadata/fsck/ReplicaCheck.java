@@ -15,6 +15,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.VolumeRow;
 
 /**
@@ -61,7 +62,7 @@ final class ReplicaCheck {
             long from = last;
             rows = log.read(tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX));
             Map<Boolean, List<Verdict>> found =
-                    look(rows.stream().filter(filter).toList()).stream()
+                    look(usable(rows.stream().filter(filter).toList())).stream()
                             .collect(Collectors.partitioningBy(Verdict::isKnown));
             out.accept(found.getOrDefault(true, List.of()));
             suspects.addAll(found.getOrDefault(false, List.of()));
@@ -78,6 +79,15 @@ final class ReplicaCheck {
     /** Checks these chunks only. Returns the bad ones. */
     List<Verdict> check(List<ChunkId> chunks) throws InterruptedException {
         return confirm(lookAt(chunks));
+    }
+
+    /** Leaves out the chunks that were not found after a restore. */
+    private List<ChunkRow> usable(List<ChunkRow> rows) {
+        return log.read(
+                tables ->
+                        rows.stream()
+                                .filter(row -> Restores.refusal(tables, row.id()) == null)
+                                .toList());
     }
 
     /** Checks the same chunks several times. Returns the verdicts that stay the same. */

@@ -5,8 +5,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.fsck.Replica.State;
@@ -15,6 +17,7 @@ import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
@@ -50,6 +53,13 @@ final class ReplicaQuery {
         final List<ChunkId> chunks = new ArrayList<>();
         final List<SignedCapability> capabilities = new ArrayList<>();
         final List<RegisterCodec.Operation> operations = new ArrayList<>();
+
+        void add(ChunkId chunk, long epoch, SignedCapability capability) {
+            var stamps = new RegisterRequest.Stamps(chunk, epoch, ONE);
+            operations.add(new RegisterCodec.Operation(chunks.size(), stamps));
+            capabilities.add(capability);
+            chunks.add(chunk);
+        }
     }
 
     ReplicaQuery(Clock clock, NodeTable nodes, NodeLinks links, CapabilityIssuer issuer) {
@@ -64,8 +74,6 @@ final class ReplicaQuery {
         Map<NodeId, Batch> batches = new TreeMap<>();
         List<List<Replica>> unanswered = new ArrayList<>();
         ByteString subject = links.subject();
-        Map<NodeId, Muteness> mutes = new HashMap<>();
-        nodes.all().forEach(node -> mutes.put(node.row().id(), node.row().mute()));
         for (ChunkRow row : rows) {
             ByteString capability =
                     issuer.describe(row, null, 0, subject, null, CapabilityRights.HEAL);
@@ -78,15 +86,19 @@ final class ReplicaQuery {
                 }
                 replicas.add(Replica.of(node, state));
                 if (state == State.UNANSWERED) {
-                    Batch batch = batches.computeIfAbsent(node, _ -> new Batch());
-                    var stamps = new RegisterRequest.Stamps(row.id(), row.epoch(), ONE);
-                    batch.operations.add(new RegisterCodec.Operation(batch.chunks.size(), stamps));
-                    batch.capabilities.add(issuer.sign(node, capability));
-                    batch.chunks.add(row.id());
+                    batches.computeIfAbsent(node, _ -> new Batch())
+                            .add(row.id(), row.epoch(), issuer.sign(node, capability));
                 }
             }
             unanswered.add(replicas);
         }
+        return send(rows, batches, unanswered);
+    }
+
+    private CompletableFuture<List<List<Replica>>> send(
+            List<ChunkRow> rows, Map<NodeId, Batch> batches, List<List<Replica>> unanswered) {
+        Map<NodeId, Muteness> mutes = new HashMap<>();
+        nodes.all().forEach(node -> mutes.put(node.row().id(), node.row().mute()));
         Map<NodeId, CompletableFuture<Map<ChunkId, Replica>>> answers = new HashMap<>();
         batches.forEach((node, batch) -> answers.put(node, call(node, batch)));
         return CompletableFuture.allOf(answers.values().toArray(CompletableFuture<?>[]::new))
@@ -114,6 +126,36 @@ final class ReplicaQuery {
                         && mutes.getOrDefault(replica.node(), Muteness.NONE).covers(membersSince)
                 ? new Replica(replica.node(), State.MUTE, replica.sealed(), replica.digest())
                 : replica;
+    }
+
+    /**
+     * Asks any nodes what they have of these chunks. The question has epoch 0: it promises nothing,
+     * and is answered whatever the node has promised.
+     *
+     * @param whom the nodes to ask for a chunk
+     * @param skipped nodes that count as silent
+     */
+    CompletableFuture<List<List<Replica>>> search(
+            List<ChunkRow> rows, Function<ChunkRow, List<NodeId>> whom, Set<NodeId> skipped) {
+        Map<NodeId, Batch> batches = new TreeMap<>();
+        List<List<Replica>> unanswered = new ArrayList<>();
+        for (ChunkRow row : rows) {
+            List<Replica> replicas = new ArrayList<>();
+            for (NodeId node : whom.apply(row)) {
+                State state = skipped.contains(node) ? State.SILENT : state(node);
+                replicas.add(Replica.of(node, state));
+                if (state == State.UNANSWERED) {
+                    ChunkRow there = row.foundAt(new ReplicaSet(List.of(node)), row.epoch());
+                    ByteString capability =
+                            issuer.describe(
+                                    there, null, 0, links.subject(), null, CapabilityRights.HEAL);
+                    batches.computeIfAbsent(node, _ -> new Batch())
+                            .add(row.id(), 0, issuer.sign(node, capability));
+                }
+            }
+            unanswered.add(replicas);
+        }
+        return send(rows, batches, unanswered);
     }
 
     private State state(NodeId id) {

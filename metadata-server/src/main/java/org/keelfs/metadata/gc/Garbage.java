@@ -23,6 +23,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.GarbageRow;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
@@ -79,6 +80,9 @@ public final class Garbage {
 
     /** The next chunks that this node has to delete, behind those of the last answer. */
     public CompletableFuture<List<DropChunk>> dropsFor(NodeId node) {
+        if (log.read(Restores::isPending)) {
+            return CompletableFuture.completedFuture(List.of());
+        }
         log.read(fences::nextGarbage).forEach(this::fence);
         long from = cursors.getOrDefault(node, 0L);
         List<GarbageRow> rows =
@@ -171,6 +175,9 @@ public final class Garbage {
     }
 
     private @Nullable DropChunk orphan(Tables tables, NodeId node, ChunkId id) {
+        if (Restores.isPending(tables) || Restores.refusal(tables, id) != null) {
+            return null; // The row may be older than the replica.
+        }
         ChunkRow row = tables.chunk(id);
         if (row != null) {
             // The node may have promised the epoch of a move that was never committed.

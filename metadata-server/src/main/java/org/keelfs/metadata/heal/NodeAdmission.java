@@ -74,15 +74,26 @@ public final class NodeAdmission {
         record Admitted(NodeRow row) implements Answer {}
     }
 
+    /** The record of a store that a lost part of the log has admitted under this number. */
+    public static Known former(NodeId id, RegisterNodeRequest request) {
+        NodeRow row = row(id, request, 0, Muteness.NONE, List.of(), null);
+        return new Known(row.withLogEnd(0), LastStart.SILENT, 0);
+    }
+
     /**
      * Decides.
      *
      * @param all every store that ever registered, ascending by number
      * @param certificate name in the certificate of the caller
      * @param freshEpoch above all epochs drawn before
+     * @param lastNumber the last node number that may have been given out
      */
     public static Answer decide(
-            List<Known> all, String certificate, RegisterNodeRequest request, long freshEpoch) {
+            List<Known> all,
+            String certificate,
+            RegisterNodeRequest request,
+            long freshEpoch,
+            int lastNumber) {
         if (!certificate.equals(request.getName())) {
             return refused(
                     "its configuration says name: %s, but its certificate is for %s",
@@ -130,7 +141,7 @@ public final class NodeAdmission {
                     "%s has %d stores already: remove the old ones with `keelfs node remove`",
                     certificate, STORES_MAX);
         }
-        int number = all.isEmpty() ? 1 : all.getLast().row.id().value() + 1;
+        int number = Math.max(lastNumber, all.isEmpty() ? 0 : all.getLast().row.id().value()) + 1;
         return new Answer.Admitted(
                 row(new NodeId(number), request, freshEpoch, Muteness.NONE, List.of(), null));
     }

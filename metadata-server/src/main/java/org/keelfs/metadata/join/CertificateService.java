@@ -74,6 +74,11 @@ public final class CertificateService {
         this.joins = joins;
         this.joinPort = joinPort;
         this.refuse = refuse;
+        refuseRevoked();
+    }
+
+    /** Puts the revocations of the tables into force. */
+    public void refuseRevoked() {
         refuse(log.read(tables -> tables.revocations()));
     }
 

@@ -25,6 +25,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Restores;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -210,6 +211,9 @@ public final class Healer {
         long nowNs = clock.nanoTime();
         nodes.tick(nowNs);
         lookAtNodes(nowNs);
+        if (log.read(Restores::isPending)) {
+            return; // A move ends with a deletion, and the rows may be older than the replicas.
+        }
         dropSpares();
         reviewLostRanges(nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
@@ -232,7 +236,7 @@ public final class Healer {
 
     /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
     private void moveOn() {
-        if (bytesPerSecond != 0 && round.isWalked()) {
+        if (bytesPerSecond != 0 && round.isWalked() && !log.read(Restores::isPending)) {
             long nowNs = clock.nanoTime();
             beginMoves(chooser(nowNs), quietMovesMax(), nowNs);
         }

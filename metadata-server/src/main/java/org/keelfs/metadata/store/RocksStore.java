@@ -140,6 +140,11 @@ public final class RocksStore implements AutoCloseable {
         tables = new StoredTables(committed);
     }
 
+    /** Whether the directory has a database. */
+    public static boolean exists(Path directory) {
+        return StoreFormat.hasDatabase(directory);
+    }
+
     /** Opens or creates the store. A {@link StoreException} says why it failed. */
     public static RocksStore open(Path directory, StoreBudget budget) {
         return new RocksStore(directory, budget);

@@ -22,9 +22,13 @@ final class StoreFormat {
 
     private StoreFormat() {}
 
+    static boolean hasDatabase(Path directory) {
+        return Files.exists(directory.resolve(DATABASE));
+    }
+
     /** Refuses a database of another format. Changes nothing. */
     static void check(Path directory) throws IOException {
-        if (!Files.exists(directory.resolve(DATABASE))) {
+        if (!hasDatabase(directory)) {
             return;
         }
         Path file = directory.resolve(NAME);
@@ -47,7 +51,7 @@ final class StoreFormat {
 
     /** Writes the file if the directory has no database yet. */
     static void maybeCreate(Path directory) throws IOException {
-        if (Files.exists(directory.resolve(DATABASE))) {
+        if (hasDatabase(directory)) {
             return;
         }
         Files.createDirectories(directory);

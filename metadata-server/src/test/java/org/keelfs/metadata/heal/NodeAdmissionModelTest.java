@@ -198,7 +198,7 @@ class NodeAdmissionModelTest {
             }
             var all = rows.values().stream().map(this::known).toList();
             long fresh = ++numbers;
-            var answer = NodeAdmission.decide(all, machine.name, request.build(), fresh);
+            var answer = NodeAdmission.decide(all, machine.name, request.build(), fresh, 0);
             if (!(answer instanceof Answer.Admitted(NodeRow row))) {
                 return null;
             }

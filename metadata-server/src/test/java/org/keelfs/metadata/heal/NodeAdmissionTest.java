@@ -77,7 +77,7 @@ class NodeAdmissionTest {
     }
 
     private Answer decide(RegisterNodeRequest.Builder request) {
-        return NodeAdmission.decide(all, "node1", request.build(), FRESH);
+        return NodeAdmission.decide(all, "node1", request.build(), FRESH, 0);
     }
 
     private void assertRefused(String reason, boolean busy, RegisterNodeRequest.Builder request) {
@@ -131,7 +131,7 @@ class NodeAdmissionTest {
         var row =
                 assertInstanceOf(
                                 Answer.Admitted.class,
-                                NodeAdmission.decide(all, "node1", older, 60))
+                                NodeAdmission.decide(all, "node1", older, 60, 0))
                         .row();
         know(row, LastStart.SILENT);
         assertEquals(new Muteness(7, 60, FRESH), assertAdmitted(17, 7, node1()).mute());

@@ -1,0 +1,222 @@
+package org.keelfs.metadata.restore;
+
+import com.google.protobuf.ByteString;
+import java.security.MessageDigest;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.heal.NodeTable;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.RevocationRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.security.capability.CapabilityKeys;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.LogMark;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.Revocation;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Gives nodes signed marks of the durable log, and examines the marks that nodes show. A mark that
+ * the log does not know proves that the database is an older copy. Confined to the service's
+ * executor.
+ */
+public final class LogMarks {
+    private static final Logger LOG = LoggerFactory.getLogger(LogMarks.class);
+
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final long start = new SecureRandom().nextLong();
+    private final MetadataLog log;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final Epochs epochs;
+    private final CapabilityKeys keys;
+    private final Runnable endSessions;
+    private final Runnable onRevoked;
+    private final long waitsUntilNs;
+
+    private CompletableFuture<LogMark> last = new CompletableFuture<>();
+
+    /** Position of the log behind the last mark. */
+    private long markedAt = -1;
+
+    /** The most nodes that a mark has named. */
+    private int expectedNodes;
+
+    private boolean jumped;
+    private boolean heard;
+
+    /**
+     * @param heartbeatNs time between two heartbeats of a node
+     * @param endSessions evicts all sessions
+     * @param onRevoked puts the revocations of the tables into force
+     */
+    public LogMarks(
+            MetadataLog log,
+            Clock clock,
+            NodeTable nodes,
+            Epochs epochs,
+            CapabilityKeys keys,
+            long heartbeatNs,
+            Runnable endSessions,
+            Runnable onRevoked) {
+        this.log = log;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.epochs = epochs;
+        this.keys = keys;
+        this.endSessions = endSessions;
+        this.onRevoked = onRevoked;
+        // A node notices a restart with its next heartbeat, and may pause 2 s before it connects.
+        this.waitsUntilNs = clock.nanoTime() + 2 * heartbeatNs + TimeUnit.SECONDS.toNanos(3);
+        this.heard = present().findAny().isEmpty();
+        apply(new RestoreStep.SkipChunkIds());
+    }
+
+    private Stream<NodeTable.Node> present() {
+        return nodes.all().stream().filter(node -> !node.row().gone());
+    }
+
+    private long registered() {
+        return present().filter(NodeTable.Node::isRegistered).count();
+    }
+
+    private boolean hasWaited() {
+        return clock.nanoTime() - waitsUntilNs >= 0;
+    }
+
+    /**
+     * Whether most nodes have shown their marks since the start, or have had the time for it. Until
+     * then the server gives out no session and no layout: their numbers may have been used.
+     */
+    public boolean hasHeardMost() {
+        heard = heard || hasWaited() || 2 * registered() > present().count();
+        return heard;
+    }
+
+    /** The same for all nodes, also those that joined after the copy was made. */
+    public boolean hasHeardAll() {
+        return hasWaited() || registered() >= Math.max(expectedNodes, present().count());
+    }
+
+    /** A mark for this store. Completes when the log is durable up to here. */
+    public CompletableFuture<LogMark> markFor(NodeRow store) {
+        if (log.appliedPosition() != markedAt) {
+            last = log.submitForced(new MarkCommand(start, log.appliedPosition()));
+            markedAt = log.appliedPosition();
+        }
+        var identity = ByteString.copyFrom(store.storeIdentity());
+        return last.thenApply(
+                mark ->
+                        signed(
+                                mark.toBuilder().setNode(store.id().value()),
+                                identity,
+                                store.name()));
+    }
+
+    private LogMark signed(LogMark.Builder mark, ByteString identity, String name) {
+        // The identity has a fixed length, and no name has the byte 0.
+        var holder = identity.concat(ByteString.copyFromUtf8(name + '\0'));
+        var message = holder.concat(mark.clearMac().build().toByteString());
+        return mark.setMac(keys.authenticate("keelfs mark", message)).build();
+    }
+
+    /** A revocation for a node. */
+    public Revocation signed(RevocationRow row) {
+        var revocation = Revocation.newBuilder().setName(row.name()).setUntilMs(row.untilMs());
+        return revocation
+                .setMac(keys.authenticate("keelfs revocation", revocation.build().toByteString()))
+                .build();
+    }
+
+    private static boolean areEqual(ByteString one, ByteString other) {
+        return MessageDigest.isEqual(one.toByteArray(), other.toByteArray());
+    }
+
+    /**
+     * Examines what a store shows when it registers, before anything else is decided about it.
+     *
+     * @param certificate name in the certificate of the caller
+     * @return the number of the store if a lost part of the log has admitted it, else null
+     */
+    public @Nullable NodeId onRegistration(RegisterNodeRequest request, String certificate) {
+        takeBack(request.getRevocationsList());
+        if (!request.hasMark()) {
+            return null;
+        }
+        LogMark mark = request.getMark();
+        LogMark right = signed(mark.toBuilder(), request.getStoreIdentity(), certificate);
+        if (!areEqual(right.getMac(), mark.getMac())) {
+            limited.say(
+                    certificate,
+                    "'%s' shows a mark that this server has not given it".formatted(certificate));
+            return null;
+        }
+        expectedNodes = Math.max(expectedNodes, mark.getNodes());
+        if (!log.read(tables -> JumpCommand.isKnown(tables, mark))) {
+            onUnknown(mark, certificate);
+        }
+        var id = new NodeId(mark.getNode());
+        return nodes.node(id) == null ? id : null;
+    }
+
+    /** A store that {@link #onRegistration} has returned a number for is admitted. */
+    public void onReadmitted() {
+        apply(new RestoreStep.SearchAgain());
+    }
+
+    private void onUnknown(LogMark mark, String witness) {
+        // A restore needs a restart. So one jump is enough for a start, if it went far enough.
+        if (jumped && log.read(tables -> JumpCommand.isFarBelow(tables, mark))) {
+            apply(new RestoreStep.Cover(mark.getStart()));
+            return;
+        }
+        LOG.error(
+                "This server runs on an older copy of its database: '{}' knows a later state. All"
+                        + " sessions end, and nothing is deleted or moved until `keelfs fsck --repair`",
+                witness);
+        // First, so that a forced jump implies it. The mounts have cached what is lost.
+        endSessions.run();
+        apply(new JumpCommand(mark));
+        epochs.skipRange();
+        jumped = true;
+    }
+
+    private void takeBack(List<Revocation> shown) {
+        Map<String, Long> known = new HashMap<>();
+        log.read(Tables::revocations).forEach(row -> known.put(row.name(), row.untilMs()));
+        List<RevocationRow> lost = new ArrayList<>();
+        for (Revocation each : shown) {
+            var row = new RevocationRow(each.getName(), each.getUntilMs());
+            if (row.untilMs() > known.getOrDefault(row.name(), 0L)
+                    && (known.size() < MessageLimits.REVOCATIONS_MAX
+                            || known.containsKey(row.name()))
+                    && areEqual(signed(row).getMac(), each.getMac())) {
+                known.put(row.name(), row.untilMs());
+                lost.add(row);
+            }
+        }
+        if (!lost.isEmpty()) {
+            LOG.warn("{} revocations that the database had lost are in force again", lost.size());
+            apply(new RestoreStep.Revoke(lost));
+            onRevoked.run();
+        }
+    }
+
+    private void apply(MetadataCommand<Boolean> command) {
+        var _ = log.submit(command).join();
+    }
+}

@@ -1,0 +1,82 @@
+package org.keelfs.metadata.fsck;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.register.Digest;
+
+/** The restored row names the nodes 1, 2 and 3, since epoch 10. */
+class ReplicaChoiceTest {
+    private static final ChunkRow ROW =
+            ChunkRow.created(new ChunkId(1), InodeId.ROOT, 0, 10, new byte[0], set(1, 2, 3), 0);
+
+    private static ReplicaSet set(int... nodes) {
+        return new ReplicaSet(Arrays.stream(nodes).mapToObj(NodeId::new).toList());
+    }
+
+    private static Replica has(int node, long sealed, long version) {
+        return new Replica(
+                new NodeId(node), Replica.State.VOTES, sealed, new Digest(version, version));
+    }
+
+    private static Replica none(int node) {
+        return Replica.of(new NodeId(node), Replica.State.VOTES);
+    }
+
+    private static Replica silent(int node) {
+        return Replica.of(new NodeId(node), Replica.State.SILENT);
+    }
+
+    private static @Nullable ReplicaSet choose(Replica... replicas) {
+        return ReplicaChoice.choose(ROW, List.of(replicas), false);
+    }
+
+    @Test
+    void followsReplicasThatHaveMoved() {
+        assertEquals(
+                set(3, 4, 5),
+                choose(none(1), none(2), has(3, 20, 1), has(4, 20, 1), has(5, 20, 1)));
+        assertEquals(
+                set(3, 4, 5),
+                choose(has(1, 10, 1), none(2), has(3, 20, 2), has(4, 20, 2), has(5, 20, 2)));
+        assertEquals(
+                set(1, 4, 5), choose(silent(1), none(2), none(3), has(4, 20, 1), has(5, 20, 1)));
+    }
+
+    @Test
+    void aNodeThatLiesDoesNotBecomeAMember() {
+        assertEquals(set(1, 2, 3), choose(none(1), has(2, 10, 1), has(3, 10, 1), has(4, 99, 7)));
+        assertEquals(
+                set(3, 4, 5),
+                choose(
+                        none(1),
+                        none(2),
+                        has(3, 20, 1),
+                        has(4, 20, 1),
+                        has(5, 20, 1),
+                        has(6, 99, 7)));
+    }
+
+    @Test
+    void silenceDecidesNothing() {
+        assertNull(choose(none(1), none(2), has(3, 10, 1), silent(4)));
+        assertNull(choose(none(1), none(2), has(3, 10, 1), has(4, 12, 1), silent(5), silent(6)));
+        assertEquals(set(1, 2, 3), choose(has(1, 10, 1), has(2, 10, 1), silent(3), silent(4)));
+    }
+
+    @Test
+    void aChunkThatNoNodeHasIsMissingUnlessItWasNeverNeeded() {
+        assertNull(choose(none(1), none(2), none(3), has(4, 9, 1), has(5, 9, 1)));
+        assertEquals(
+                set(1, 2, 3), ReplicaChoice.choose(ROW, List.of(none(1), none(2), none(3)), true));
+    }
+}

@@ -1,0 +1,88 @@
+package org.keelfs.node;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.wire.proto.MetadataProto.LogMark;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.Revocation;
+import org.keelfs.wire.proto.MetadataProto.StoredRevocations;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * What a node keeps for the metadata server: the last mark of its log, and the revocations. The
+ * node shows both when it registers, so a server learns that it was restored from an older copy.
+ * Confined to the thread of {@link MetadataLink}.
+ */
+final class ServerState {
+    private static final Logger LOG = LoggerFactory.getLogger(ServerState.class);
+
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final Path markFile;
+    private final Path revocationsFile;
+    private LogMark mark;
+    private StoredRevocations revocations;
+
+    /** Reads the files in the directory of a store. */
+    ServerState(Path directory) {
+        markFile = directory.resolve("metadata-mark");
+        revocationsFile = directory.resolve("revocations");
+        mark = read(markFile, LogMark.parser(), LogMark.getDefaultInstance());
+        revocations =
+                read(
+                        revocationsFile,
+                        StoredRevocations.parser(),
+                        StoredRevocations.getDefaultInstance());
+    }
+
+    private static <M> M read(Path file, Parser<M> parser, M none) {
+        try {
+            return Files.exists(file) ? parser.parseFrom(Files.readAllBytes(file)) : none;
+        } catch (IOException e) {
+            LOG.warn("{} cannot be read, and will be written again: {}", file, e.getMessage());
+            return none;
+        }
+    }
+
+    List<Revocation> revocations() {
+        return revocations.getRevocationsList();
+    }
+
+    /** Adds both to a registration. */
+    RegisterNodeRequest.Builder show(RegisterNodeRequest.Builder request) {
+        if (!mark.getMac().isEmpty()) {
+            request.setMark(mark);
+        }
+        return request.addAllRevocations(revocations());
+    }
+
+    /** Stores a mark durably, if the mark is new. */
+    void onMark(LogMark next) {
+        if (!next.equals(mark) && write(markFile, next)) {
+            mark = next;
+        }
+    }
+
+    /** Stores the revocations durably. Returns whether that has worked. */
+    boolean onRevocations(List<Revocation> all) {
+        revocations = StoredRevocations.newBuilder().addAllRevocations(all).build();
+        return write(revocationsFile, revocations);
+    }
+
+    /** A failure does not end the heartbeat: a full disk needs its orders to drop chunks. */
+    private boolean write(Path file, MessageLite content) {
+        try {
+            AtomicFile.write(file, content.toByteArray(), "rw-------");
+            return true;
+        } catch (IOException e) {
+            limited.say(file, "%s is not written yet: %s".formatted(file, e.getMessage()));
+            return false;
+        }
+    }
+}
