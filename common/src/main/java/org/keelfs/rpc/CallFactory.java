@@ -1,6 +1,5 @@
 package org.keelfs.rpc;
 
-import org.keelfs.base.TransferProgress;
 import com.google.protobuf.MessageLite;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.EventLoop;
@@ -9,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 

@@ -1,6 +1,5 @@
 package org.keelfs.rpc;
 
-import org.keelfs.base.TransferProgress;
 import io.netty.channel.EventLoop;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -9,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.TransferProgress;
 
 /**
  * An outgoing call, from its first byte to its end. Confined to its event loop, except for the

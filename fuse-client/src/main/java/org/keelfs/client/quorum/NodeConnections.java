@@ -96,8 +96,8 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /**
-     * Whether a slow transfer to or from this node is going on. While other nodes fill the line, TCP
-     * may starve this one for many seconds.
+     * Whether a slow transfer to or from this node is going on. While other nodes fill the line,
+     * TCP may starve this one for many seconds.
      */
     boolean isTransferring(NodeId node) {
         Dialed dialed = links.get(node);

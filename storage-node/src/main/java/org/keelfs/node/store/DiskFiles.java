@@ -32,7 +32,11 @@ public final class DiskFiles implements StoreFiles {
 
     @Override
     public List<String> list() throws IOException {
-        try (var entries = OpenFiles.patiently(() -> Files.list(directory))) {
+        return OpenFiles.patiently(this::listOnce);
+    }
+
+    private List<String> listOnce() throws IOException {
+        try (var entries = Files.list(directory)) {
             return entries.filter(Files::isRegularFile)
                     .map(p -> String.valueOf(p.getFileName()))
                     .toList();
