@@ -1,6 +1,7 @@
 package org.keelfs.rpc;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import java.io.IOException;
@@ -70,6 +71,20 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
         skipping = true;
     }
 
+    /**
+     * The handler that notes activity. Its place is in front of TLS, which passes on whole records
+     * only. A connection that TCP starves on a full line may need over ten seconds for one record.
+     */
+    ChannelHandler activityHandler() {
+        return new ChannelInboundHandlerAdapter() {
+            @Override
+            public void channelRead(ChannelHandlerContext ctx, Object message) {
+                readSinceAsked = true;
+                ctx.fireChannelRead(message);
+            }
+        };
+    }
+
     /** Whether any bytes arrived since the last call of this method. */
     boolean takeActivity() {
         boolean read = readSinceAsked;
@@ -87,7 +102,6 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelRead(ChannelHandlerContext ctx, Object message) throws Exception {
-        readSinceAsked = true;
         var in = (ByteBuf) message;
         try {
             if (partial != null && !skipping && progress.add(in.readableBytes())) {

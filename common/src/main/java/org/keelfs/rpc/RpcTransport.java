@@ -348,8 +348,8 @@ public final class RpcTransport implements AutoCloseable {
                         AdaptiveRecvByteBufAllocator.DEFAULT_INITIAL,
                         READ_BYTES_MAX);
         channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
-        channel.pipeline()
-                .addLast(ssl, new FrameDecoder(receivePool, budgets.unfinishedFrames()), greeting);
+        var decoder = new FrameDecoder(receivePool, budgets.unfinishedFrames());
+        channel.pipeline().addLast(decoder.activityHandler(), ssl, decoder, greeting);
     }
 
     /**

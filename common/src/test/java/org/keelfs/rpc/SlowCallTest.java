@@ -42,6 +42,8 @@ class SlowCallTest {
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     private final Deque<AutoCloseable> opened = new ConcurrentLinkedDeque<>();
     private CertificateAuthority authority;
+    private RpcConfig config = RpcConfig.DEFAULT;
+    private volatile int stepBytes = STEP_BYTES;
 
     @BeforeEach
     void createAuthority() throws IOException {
@@ -66,7 +68,7 @@ class SlowCallTest {
         var node = authority.issue("node1", Role.NODE, List.of(), List.of(), serverValidFrom, to);
         InetAddress loopback = InetAddress.getLoopbackAddress();
         RpcServer server =
-                kept(new RpcTransport(node, RpcConfig.DEFAULT))
+                kept(new RpcTransport(node, config))
                         .listen(new InetSocketAddress(loopback, 0), (_, _) -> true, handler);
         ServerSocket relay = kept(new ServerSocket(0, 1, loopback));
         var _ =
@@ -78,7 +80,7 @@ class SlowCallTest {
                             return pass(far, near);
                         });
         var client = authority.issue("client1", Role.CLIENT, List.of());
-        return kept(new RpcTransport(client, RpcConfig.DEFAULT))
+        return kept(new RpcTransport(client, config))
                 .connect(loopback.getHostAddress(), relay.getLocalPort(), Role.NODE, 1);
     }
 
@@ -97,11 +99,11 @@ class SlowCallTest {
         return peer;
     }
 
-    private static boolean pass(Socket from, Socket to) throws IOException {
+    private boolean pass(Socket from, Socket to) throws IOException {
         var bytes = new byte[STEP_BYTES];
-        for (int n = from.getInputStream().read(bytes);
+        for (int n = from.getInputStream().read(bytes, 0, stepBytes);
                 n > 0;
-                n = from.getInputStream().read(bytes)) {
+                n = from.getInputStream().read(bytes, 0, stepBytes)) {
             to.getOutputStream().write(bytes, 0, n);
             LockSupport.parkNanos(STEP_NS);
         }
@@ -130,6 +132,16 @@ class SlowCallTest {
         assertEquals(LONG_BYTES, reply.payload().length());
         reply.release();
         assertEquals(RpcStatus.DEADLINE, failureOf(unanswered));
+    }
+
+    /** A record of 16 KiB takes three seconds here, and a silent peer is cut off after two. */
+    @Test
+    void aPeerIsNotSilentWhileATlsRecordArrives() throws Exception {
+        config = config.withPingMs(500);
+        RpcClient peer = connect(request -> request.reply(BODY));
+        stepBytes = 170;
+        var payload = new TestPayload(24 << 10);
+        peer.call(RpcMethod.SECTORS, BODY, List.of(payload), 20_000).get().release();
     }
 
     @Test
