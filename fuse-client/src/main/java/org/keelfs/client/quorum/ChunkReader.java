@@ -82,6 +82,9 @@ final class ChunkReader {
         private OpenChunk chunk;
         private long againMs = AGAIN_FIRST_MS;
 
+        /** Each fresh epoch follows a pause. The pauses grow, also when the epochs do not help. */
+        private boolean hasPaused;
+
         RunRead(OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
             this.chunk = chunk;
             this.run = run;
@@ -117,10 +120,10 @@ final class ChunkReader {
         }
 
         private void reopenOrRetry(List<StampRun> unsettled, String why) {
-            if (againMs > AGAIN_FIRST_MS && chunk.needsFreshEpoch(unsettled)) {
+            if (hasPaused && chunk.needsFreshEpoch(unsettled)) {
                 LOG.info("{} gets a fresh epoch: {}", chunk.id(), why);
                 chunk.endEpoch();
-                againMs = AGAIN_FIRST_MS;
+                hasPaused = false;
                 reopen();
             } else {
                 again(why);
@@ -264,6 +267,7 @@ final class ChunkReader {
                 fail(why);
                 return;
             }
+            hasPaused = true;
             var _ =
                     timer.schedule(
                             () -> workers.execute(this::attempt), againMs, TimeUnit.MILLISECONDS);
