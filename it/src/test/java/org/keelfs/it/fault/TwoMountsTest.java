@@ -2,6 +2,7 @@ package org.keelfs.it.fault;
 
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -377,6 +378,12 @@ final class TwoMountsTest {
         for (int job = 0; job < CLAIMS; job++) {
             Path made = todo.resolve("job" + job);
             var _ = type.equals("file") ? Files.createFile(made) : Files.createDirectory(made);
+        }
+        if (type.equals("directory")) {
+            // A cached old name of a directory is a remaining case of decision 0124. The first
+            // kernel drops these names within 1.25 s after another mount's change (decision 0090).
+            Files.createFile(Path.of(b, spool, from, "other"));
+            await().pollDelay(Duration.ofSeconds(2)).until(() -> true);
         }
         var random = new Random(1);
         try (var workers = Executors.newFixedThreadPool(2)) {

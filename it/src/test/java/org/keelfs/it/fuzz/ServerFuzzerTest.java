@@ -273,6 +273,9 @@ final class ServerFuzzerTest {
                         ? null
                         : messages.like(
                                 kind(random.nextInt(100) == 0 ? method(role) : method, "Request"));
+        if (request != null && endsARealPart(method, request)) {
+            return;
+        }
         RpcStatus status = RpcStatus.OK;
         try {
             if (request == null) {
@@ -297,6 +300,14 @@ final class ServerFuzzerTest {
             }
         }
         outcomes.merge(method + " " + status, 1, Integer::sum);
+    }
+
+    /** An administrator may remove a node or revoke a name. The test needs its own ones. */
+    private static boolean endsARealPart(RpcMethod method, Message request) {
+        return Set.of(RpcMethod.REMOVE_NODE, RpcMethod.CHANGE_NODE, RpcMethod.REVOKE)
+                        .contains(method)
+                && request.getAllFields().values().stream()
+                        .anyMatch(value -> value.toString().matches("1|node1|metadata1|fuzzer-.*"));
     }
 
     private static boolean isOf(Message request, Long session) {
