@@ -14,6 +14,7 @@ import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
@@ -217,7 +218,18 @@ final class AdminConnection implements AutoCloseable {
 
     private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
             throws InterruptedException {
-        return call(server, method, body, CALL_TIMEOUT_MS, parser);
+        // A server that has just started answers BUSY to orders until its nodes have registered.
+        long deadlineNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+        while (true) {
+            try {
+                return call(server, method, body, CALL_TIMEOUT_MS, parser);
+            } catch (RpcException e) {
+                if (e.status() != RpcStatus.BUSY || System.nanoTime() - deadlineNs > 0) {
+                    throw e;
+                }
+            }
+            pause();
+        }
     }
 
     private static <M extends MessageLite> M call(

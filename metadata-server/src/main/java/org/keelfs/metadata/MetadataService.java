@@ -1,5 +1,6 @@
 package org.keelfs.metadata;
 
+import java.util.Set;
 import org.keelfs.base.FsException;
 import org.keelfs.base.SerialExecutor;
 import org.keelfs.metadata.fsck.Fsck;
@@ -16,6 +17,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
@@ -41,6 +43,14 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
  * memory. The transport has already checked the role of the caller.
  */
 final class MetadataService implements RpcHandler {
+    /** After a restore only the nodes know that the caller of such an order was revoked. */
+    private static final Set<RpcMethod> ORDERS =
+            Set.of(
+                    RpcMethod.INVITE,
+                    RpcMethod.REVOKE,
+                    RpcMethod.REMOVE_NODE,
+                    RpcMethod.CHANGE_NODE);
+
     private final SerialExecutor executor;
     private final MetadataLog log;
     private final Sessions sessions;
@@ -99,6 +109,9 @@ final class MetadataService implements RpcHandler {
         executor.execute(
                 () -> {
                     try {
+                        if (ORDERS.contains(rpc.method())) {
+                            requireNodesHeard();
+                        }
                         handling.run();
                     } catch (RpcException | FsException refused) {
                         CallAnswers.fail(rpc, refused);

@@ -220,6 +220,9 @@ public final class RunningServer implements AutoCloseable {
         startTicks(base, timer, healer::tick, fsck::tick, probes::tick);
         startWatchdog(base.serial(), timer);
         register(table, leases, submits);
+        ServerDisk disk = base.disk();
+        var status = new ClusterStatus(log, clock, nodes, table, census, healer, sessions, disk);
+        var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
         return new MetadataService(
                 base.serial(),
                 log,
@@ -237,27 +240,36 @@ public final class RunningServer implements AutoCloseable {
                         layouts,
                         nodes,
                         issuer,
-                        base.disk(),
+                        disk,
                         incarnation),
                 new ReadService(log, leases, neighbours),
                 submits,
-                new ClusterService(
-                        log,
-                        executor,
-                        clock,
-                        nodes,
-                        healer,
-                        new ClusterStatus(
-                                log, clock, nodes, table, census, healer, sessions, base.disk()),
-                        new Blockers(table, lockTable, neighbours, sessions, clock),
-                        sessions,
-                        healingRate()),
+                clusterService(base, nodes, healer, status, waits, sessions),
                 nodeService(base, epochs, nodes, orders, garbage, issuer, healer, marks),
                 fsck,
                 certificates,
                 marks,
-                base.disk(),
+                disk,
                 incarnation);
+    }
+
+    private ClusterService clusterService(
+            Base base,
+            NodeTable nodes,
+            Healer healer,
+            ClusterStatus status,
+            Blockers waits,
+            Sessions sessions) {
+        return new ClusterService(
+                base.log(),
+                base.executor(),
+                Clock.SYSTEM,
+                nodes,
+                healer,
+                status,
+                waits,
+                sessions,
+                healingRate());
     }
 
     private CapabilityIssuer issuer(Base base) {

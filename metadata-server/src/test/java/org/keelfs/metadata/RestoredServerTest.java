@@ -31,8 +31,10 @@ import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
@@ -167,6 +169,11 @@ class RestoredServerTest {
         heartbeat(1, 2, 3);
         restore();
         assertFails(RpcStatus.BUSY, () -> server.mount("hasty"));
+        var order = RemoveNodeRequest.newBuilder().setNode("node2").setForce(true).build();
+        RpcClient unchecked = server.connect("admin", Role.ADMIN);
+        assertFails(
+                RpcStatus.BUSY,
+                () -> TestServer.call(unchecked, RpcMethod.REMOVE_NODE, order, NodeReply.parser()));
 
         register(1, 2, 3);
 

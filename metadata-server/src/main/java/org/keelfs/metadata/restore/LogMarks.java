@@ -18,6 +18,7 @@ import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.Tables;
@@ -175,6 +176,10 @@ public final class LogMarks {
 
     /** A store that {@link #onRegistration} has returned a number for is admitted. */
     public void onReadmitted() {
+        if (log.read(tables -> tables.counter(Counter.SEARCHED_CHUNK)) > 0) {
+            // A mount must not go on with a replica set that the next search changes.
+            endSessions.run();
+        }
         apply(new RestoreStep.SearchAgain());
     }
 

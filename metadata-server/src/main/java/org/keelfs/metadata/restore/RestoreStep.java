@@ -32,11 +32,15 @@ public sealed interface RestoreStep extends MetadataCommand<Boolean> {
         }
     }
 
-    /** A store that the copy does not know is back. It may have missing chunks. */
+    /**
+     * A store that the copy does not know is back. It may have replicas of any chunk, also of one
+     * that was found elsewhere.
+     */
     record SearchAgain() implements RestoreStep {
         @Override
         public Boolean apply(Tables tables) {
             tables.addTo(Counter.RESTORE, 1);
+            tables.putCounter(Counter.SEARCHED_CHUNK, 0);
             return true;
         }
     }
