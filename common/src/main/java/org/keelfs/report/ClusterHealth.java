@@ -238,7 +238,8 @@ public record ClusterHealth(StatusReply status) {
             all.add(new Concern("full:" + node.getNode(), text, Duration.ZERO));
         }
         long others = usualSyncUs(node);
-        if (node.getSyncP99Us() >= SLOW_US
+        if (node.getAlive()
+                && node.getSyncP99Us() >= SLOW_US
                 && node.getSyncP99Us() >= SLOWER * others
                 && others > 0) {
             String text =

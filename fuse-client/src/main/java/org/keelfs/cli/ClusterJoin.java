@@ -121,6 +121,11 @@ final class ClusterJoin implements Callable<Integer> {
         boolean newClient = client && !Files.exists(files.places().client());
         if (fresh.isEmpty() && !newClient && expired.isEmpty()) {
             System.err.println("this machine has joined already");
+            if (client) {
+                System.err.printf(
+                        "if its certificate was revoked, remove %s and join again%n",
+                        files.places().client());
+            }
             return;
         }
         List<KeyRequest> nodeKeys = new ArrayList<>();
