@@ -351,7 +351,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public boolean isWaitingForSpace() {
-        return flusher.noSpace() != null;
+        return statistics.isWaitingForSpace();
     }
 
     @Override

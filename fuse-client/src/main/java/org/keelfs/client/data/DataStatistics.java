@@ -5,6 +5,9 @@ import java.util.concurrent.atomic.LongAdder;
 
 /** Counts the bytes in memory, and the reads that they answered. Thread-safe. */
 public final class DataStatistics {
+    /** Longer than the pause between two attempts of write-back. */
+    private static final long REFUSED_NS = 5_000_000_000L;
+
     private final FramePool pool;
     private final Semaphore room;
     private final int roomMax;
@@ -13,6 +16,7 @@ public final class DataStatistics {
     private final LongAdder slowTicks = new LongAdder();
     private final LongAdder storedRuns = new LongAdder();
     private final LongAdder refusedRuns = new LongAdder();
+    private volatile long refusedNs = System.nanoTime() - REFUSED_NS;
 
     DataStatistics(FramePool pool, Semaphore room, int roomMax) {
         this.pool = pool;
@@ -30,6 +34,12 @@ public final class DataStatistics {
 
     void onNoSpace() {
         refusedRuns.increment();
+        refusedNs = System.nanoTime();
+    }
+
+    /** Whether a dirty run has found no space a moment ago. */
+    boolean isWaitingForSpace() {
+        return System.nanoTime() - refusedNs < REFUSED_NS;
     }
 
     /** Attempts to store a dirty run that found no space. */

@@ -87,7 +87,7 @@ public interface FileData {
      */
     long storedSize(InodeId inode);
 
-    /** Whether the nodes have refused the last write-back of any dirty file for lack of space. */
+    /** Whether the nodes have refused a write-back for lack of space in the last seconds. */
     boolean isWaitingForSpace();
 
     /** Inodes with bytes that are not durable yet, for shutdown and messages. */

@@ -31,6 +31,7 @@ final class FileOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final LockOperations locks;
+    private final FreeSpace freeSpace;
 
     FileOperations(
             NamespaceWriter writer,
@@ -42,7 +43,8 @@ final class FileOperations {
             KernelCache kernel,
             InodeReader reader,
             WriteBacks writeBacks,
-            LockOperations locks) {
+            LockOperations locks,
+            FreeSpace freeSpace) {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
@@ -53,6 +55,7 @@ final class FileOperations {
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.locks = locks;
+        this.freeSpace = freeSpace;
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
@@ -246,8 +249,38 @@ final class FileOperations {
                 }
                 source = source.slice(source.position(), inside);
             }
-            writeLocked(call, state, at, source, write.killSuidGid());
+            requireNoGap(state, handle, at);
+            try {
+                requireSpace(call, state, at + source.remaining());
+                writeLocked(call, state, at, source, write.killSuidGid());
+                state.writeRefused = false;
+            } catch (FsException e) {
+                state.writeRefused = e.errno() == Errno.ENOSPC;
+                throw e;
+            }
             return at;
+        }
+    }
+
+    /** A program that goes on behind bytes that were lost would leave zeros in their place. */
+    private void requireNoGap(FileState state, long handle, long at) {
+        FileHandle open = at > state.owned().size() ? handles.file(handle) : null;
+        Errno lost = open == null ? null : state.errors.after(open.errorsSeen);
+        if (lost != null) {
+            throw state.lostWrite(lost);
+        }
+    }
+
+    /** A file does not grow while its bytes find no space. */
+    private void requireSpace(Call call, FileState state, long end) {
+        if (end <= state.owned().size()) {
+            return;
+        }
+        if (data.failure(state.inode) == Errno.ENOSPC) {
+            call.beforeWait();
+            data.flush(state.inode);
+        } else if (freeSpace.isGone(call)) {
+            throw new FsException(Errno.ENOSPC, "the storage nodes are full");
         }
     }
 

@@ -30,8 +30,8 @@ final class FileState implements AutoCloseable {
      */
     final StampedLock resizing = new StampedLock();
 
-    /** Whether the last close(2) of a writable handle has failed for bytes that are still dirty. */
-    volatile boolean closeFailed;
+    /** Whether the last write(2) has got ENOSPC. Its program knows that the file is incomplete. */
+    volatile boolean writeRefused;
 
     private final FileStates states;
     private final Condition sent;

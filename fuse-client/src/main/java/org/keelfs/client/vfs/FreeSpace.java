@@ -13,22 +13,24 @@ import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 
 /**
  * Tells whether space is short. close(2) and rename(2) then store a file's bytes before they
- * answer, so that its program gets ENOSPC. Thread-safe.
+ * answer, so that its program gets ENOSPC. Without any space write(2) fails, as shells ignore the
+ * errors of close(2). Thread-safe.
  */
 final class FreeSpace {
     /** The write buffers of several mounts, and what they write while the figure gets old. */
     private static final long SHORT_BYTES = 2L << 30;
 
+    /** An older figure is asked for again. Calls wait for that only when it is twice as old. */
     private static final long VALID_NS = 1_000_000_000;
 
     /** Programs go on with the last figure when the metadata server is away. */
     private static final long ANSWER_NS = 1_000_000_000;
 
-    private record Question(long askedNs, CompletableFuture<?> answered) {}
+    private record Question(long waitsUntilNs, long askedNs, CompletableFuture<?> answered) {}
 
     private final FileData data;
     private final Supplier<CompletableFuture<StatfsReply>> statfs;
-    private @Nullable Question last;
+    private volatile @Nullable Question last;
     private volatile long freeBytes = Long.MAX_VALUE;
 
     /**
@@ -39,13 +41,22 @@ final class FreeSpace {
         this.statfs = statfs;
     }
 
-    /** Asks the server once a second at most. EINTR when the program is killed. */
+    /** EINTR when the program is killed. */
     boolean isShort(Call call) {
-        if (data.isWaitingForSpace()) {
-            return true;
+        return data.isWaitingForSpace() || bytes(call, recent(VALID_NS)) < SHORT_BYTES;
+    }
+
+    /** Whether df(1) shows no free space. Asks again before it says so. */
+    boolean isGone(Call call) {
+        if (bytes(call, recent(VALID_NS)) > 0) {
+            return false;
         }
-        Question question = recent();
-        long leftNs = question.askedNs + ANSWER_NS - System.nanoTime();
+        call.beforeWait();
+        return bytes(call, recent(0)) == 0;
+    }
+
+    private long bytes(Call call, Question question) {
+        long leftNs = question.waitsUntilNs - System.nanoTime();
         if (!question.answered.isDone() && leftNs > 0) {
             call.beforeWait();
             try {
@@ -56,17 +67,28 @@ final class FreeSpace {
                 // The last figure counts.
             }
         }
-        return freeBytes < SHORT_BYTES;
+        return freeBytes;
     }
 
-    private synchronized Question recent() {
-        long nowNs = System.nanoTime();
-        if (last == null || (last.answered.isDone() && nowNs - last.askedNs > VALID_NS)) {
-            last =
-                    new Question(
-                            nowNs,
-                            statfs.get().thenAccept(reply -> freeBytes = reply.getFreeBytes()));
+    private Question recent(long ageMaxNs) {
+        Question known = last;
+        boolean stays =
+                known != null
+                        && (System.nanoTime() - known.askedNs < ageMaxNs
+                                || !known.answered.isDone());
+        return known != null && stays ? known : ask(known, ageMaxNs);
+    }
+
+    private synchronized Question ask(@Nullable Question old, long ageMaxNs) {
+        Question known = last;
+        if (known != null && !known.equals(old)) {
+            return known;
         }
-        return last;
+        long nowNs = System.nanoTime();
+        boolean waits = old == null || nowNs - old.askedNs >= 2 * ageMaxNs;
+        var answered = statfs.get().thenAccept(reply -> freeBytes = reply.getFreeBytes());
+        var question = new Question(waits ? nowNs + ANSWER_NS : nowNs, nowNs, answered);
+        last = question;
+        return question;
     }
 }

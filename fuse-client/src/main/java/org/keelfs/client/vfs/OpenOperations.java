@@ -155,7 +155,6 @@ final class OpenOperations {
         }
         FsException failure = storeIfSpaceIsShort(call, inode);
         try (FileState state = states.locked(call, inode)) {
-            state.closeFailed = failure != null;
             Errno error = state.errors.after(open.errorsSeen);
             if (error != null) {
                 throw state.lostWrite(error);

@@ -211,13 +211,12 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Drops refused bytes if a call reports this to their program. So another mount can remove a
-     * file that fills the nodes. After a close(2) without an error the bytes wait for space.
+     * Drops refused bytes if the last write(2) has failed too. So another mount can remove a file
+     * that fills the nodes. Other bytes wait for space.
      */
     private boolean tryDrop(InodeId inode, FsException refusal) {
         try (FileState state = states.locked(inode)) {
-            boolean reported = state.closeFailed || state.handles.isOpenForWriting();
-            if (!reported && refusal.errno() != Errno.ESTALE) {
+            if (!state.writeRefused && refusal.errno() != Errno.ESTALE) {
                 return false;
             }
             OwnedFile file = state.ownedOrNull();

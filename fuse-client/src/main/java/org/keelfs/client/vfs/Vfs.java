@@ -111,7 +111,8 @@ public final class Vfs implements FileSystem {
         this.opens = newOpenOperations(pins, freeSpace);
         this.files =
                 new FileOperations(
-                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks);
+                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks,
+                        freeSpace);
         this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
         this.copies =
                 new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);

@@ -2,6 +2,7 @@ package org.keelfs.client.vfs;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.nio.ByteBuffer;
@@ -25,6 +26,10 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 
 /** The server gets no size and no rename that depends on bytes which the nodes refuse. */
@@ -51,6 +56,13 @@ class BytesFirstTest {
 
     private CompletableFuture<RpcReply> call(
             RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        if (body instanceof AcquireLeaseRequest) {
+            return Replies.of(
+                    AcquireLeaseReply.newBuilder()
+                            .setInode(AttributesCodec.encode(server.attributes(file)))
+                            .setLease(Replies.grant(file, LeaseMode.WRITE, 1_000))
+                            .build());
+        }
         if (!(body instanceof LookupRequest lookup)) {
             return server.call(method, body, payload, timeoutMs);
         }
@@ -151,6 +163,20 @@ class BytesFirstTest {
         dirty = false;
         createOldElsewhere();
         assertRenameFails(Errno.EIO, NEW, OLD, 0);
+    }
+
+    @Test
+    void aWriterLeavesNoGapWhereItsBytesWereLost() {
+        long handle = mount.vfs.open(CALL, file, OpenFlags.WRITE_ONLY).handle();
+        write();
+        mount.vfs.onSessionLost();
+        dirty = false;
+        var next = ByteBuffer.allocate(10);
+        var e =
+                assertThrows(
+                        FsException.class,
+                        () -> mount.vfs.write(CALL, file, handle, 10_000, next, 0, false, false));
+        assertTrue(e.getMessage().contains("an earlier write was lost"), e::toString);
     }
 
     @Test

@@ -83,6 +83,8 @@ final class FullClusterTest {
         startFull();
         assertNoSpace("seq 5000 > source; mv source $A/etc/moved");
         shell("seq 5000 | cmp - source").orThrow();
+        // bash ignores the errors of close(2).
+        assertNoSpace("echo new > $A/etc/a.tmp && mv $B/etc/a.tmp $B/etc/a");
         // The mount decides the renames itself from the second change of the directory on.
         for (String file : new String[] {"a", "b", "c"}) {
             assertNoSpace("sed -i s/17/seventeen/ $A/etc/" + file);
