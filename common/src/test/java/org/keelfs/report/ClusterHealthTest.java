@@ -109,7 +109,7 @@ final class ClusterHealthTest {
 
     @Test
     void findsTheNodeWhoseDiskIsSlowerThanTheOthers() {
-        var node = NodeStatus.newBuilder().setName("n");
+        var node = NodeStatus.newBuilder().setName("n").setAlive(true);
         for (int i = 1; i <= 4; i++) {
             status.addNodes(node.setNode(i).setSyncP99Us(i == 3 ? 90_000 : 8_000));
         }

@@ -327,6 +327,11 @@ class MetadataServerTest {
         server.restart();
         var drained = ChangeNodeRequest.newBuilder().setNode("node1").setDuty(NodeDuty.DRAINED);
         var serves = ChangeNodeRequest.newBuilder().setNode("node1").setDuty(NodeDuty.SERVES);
+        // A server that has just started takes no order while it waits for its nodes.
+        Awaitility.await()
+                .atMost(30, TimeUnit.SECONDS)
+                .ignoreExceptions()
+                .until(() -> change(serves) != null);
         for (int round = 0; round < 5; round++) {
             assertEquals("node1", change(drained).getName());
             assertEquals(NodeState.DRAINING, status().getNodes(0).getState());
