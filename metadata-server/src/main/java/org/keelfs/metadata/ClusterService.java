@@ -223,6 +223,7 @@ final class ClusterService {
                         .setFreeBytes(free)
                         .setInodes(inodes + INODES_FREE)
                         .setInodesFree(INODES_FREE)
+                        .setIncomplete(!nodes.haveAllReported())
                         .build());
     }
 }

@@ -70,6 +70,11 @@ final class FreeSpace {
         return freeBytes;
     }
 
+    /** A restarted server knows no free space before the nodes report. That is no full cluster. */
+    private void learn(StatfsReply reply) {
+        freeBytes = Math.max(reply.getFreeBytes(), reply.getIncomplete() ? 1 : 0);
+    }
+
     private Question recent(long ageMaxNs) {
         Question known = last;
         boolean stays =
@@ -86,7 +91,7 @@ final class FreeSpace {
         }
         long nowNs = System.nanoTime();
         boolean waits = old == null || nowNs - old.askedNs >= 2 * ageMaxNs;
-        var answered = statfs.get().thenAccept(reply -> freeBytes = reply.getFreeBytes());
+        var answered = statfs.get().thenAccept(this::learn);
         var question = new Question(waits ? nowNs + ANSWER_NS : nowNs, nowNs, answered);
         last = question;
         return question;

@@ -461,6 +461,11 @@ public final class NodeTable {
         return PlaceableSpace.bytes(candidates(_ -> true, nowNs), lastChoices(), replicas);
     }
 
+    /** Whether each node has reported its space since the server started. */
+    public boolean haveAllReported() {
+        return nodes.values().stream().allMatch(n -> n.row.gone() || n.report.totalBytes() > 0);
+    }
+
     /** Bytes in use on the disks of all nodes, by their last reports. */
     public long usedBytes() {
         return nodes.values().stream()
