@@ -105,6 +105,7 @@ class MetadataServerTest {
         assertEquals(3, created.getReplicasCount());
         assertEquals(created.getEpoch(), a.layout(file, 0, true, created.getEpoch()).getEpoch());
 
+        var _ = a.renew(false); // A cold JVM may have used up the term of one second.
         var reading = b.acquireAsync(file, LeaseMode.READ);
         var hint =
                 NodeProto.Hint.newBuilder()
@@ -122,6 +123,7 @@ class MetadataServerTest {
         assertFalse(read.getWritable());
         assertEquals(created.getEpoch(), a.layout(file, 0, false, 0).getEpoch());
 
+        var _ = a.renew(false);
         var writing = b.acquireAsync(file, LeaseMode.WRITE);
         a.giveBack(a.recalled());
         assertEquals(LeaseMode.WRITE, writing.get(5, TimeUnit.SECONDS).getLease().getMode());
