@@ -6,7 +6,7 @@ import java.util.function.Predicate;
 import org.keelfs.model.NodeId;
 
 /**
- * What a driver over TCP knows of one round: the requests that are on their way, and the round's
+ * The state of one round in a driver over TCP: the requests that are on their way, and the round's
  * own time. Each request ends with an answer or a failure, so a second copy could only wait behind
  * the first. The round's time stands still while one of these requests waits for a narrow line.
  * Confined to its round's thread or lock.

@@ -31,7 +31,7 @@ final class IncomingCall implements RpcRequest {
     private final AtomicBoolean answered = new AtomicBoolean();
     private volatile boolean cancelled;
 
-    /** What this call has taken of {@link PeerBudgets#requests}. */
+    /** The share that this call has taken of {@link PeerBudgets#requests}. */
     private final AtomicLong heapBytes = new AtomicLong();
 
     IncomingCall(

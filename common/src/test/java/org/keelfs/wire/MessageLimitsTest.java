@@ -35,7 +35,7 @@ class MessageLimitsTest {
                     .flatMap(MessageLimitsTest::withNested)
                     .toList();
 
-    /** What senders go by. A server that allows less would refuse honest messages. */
+    /** The limits of senders. A server that allows less would refuse honest messages. */
     private static final Map<String, Integer> SENT =
             Map.ofEntries(
                     Map.entry("Layout.replicas", MessageLimits.REPLICAS_MAX),

@@ -16,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What a node keeps for the metadata server: the last mark of its log, and the revocations. The
- * node shows both when it registers, so a server learns that it was restored from an older copy.
- * Confined to the thread of {@link MetadataLink}.
+ * The state that a node keeps for the metadata server: the last mark of its log, and the
+ * revocations. The node shows both when it registers, so a server learns that it was restored from
+ * an older copy. Confined to the thread of {@link MetadataLink}.
  */
 final class ServerState {
     private static final Logger LOG = LoggerFactory.getLogger(ServerState.class);

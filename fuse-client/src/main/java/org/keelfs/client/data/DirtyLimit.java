@@ -9,8 +9,8 @@ import org.keelfs.base.TransferProgress;
  * host that wants a file all wait for these bytes. Thread-safe.
  *
  * <p>The limit starts low and grows by each stored byte, as in TCP's slow start. So on a fast line
- * it is the whole buffer after a few round trips. While the line is slow the limit also decays, and
- * settles at the rate times {@link #DRAIN_NS}.
+ * the limit is the whole buffer after a few round trips. While the line is slow the limit also
+ * decays, and settles at the rate times {@link #DRAIN_NS}.
  */
 final class DirtyLimit {
     /** The dirty bytes are stored within about this time. */

@@ -19,9 +19,9 @@ import org.keelfs.wire.proto.MetadataProto.MissedWrite;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 
 /**
- * What this mount tells the metadata server of the nodes: the writes that they did not acknowledge,
- * and the nodes that it cannot reach. A mount repairs only the chunks that it has open, and only on
- * nodes that it reaches. The server repairs the rest. Thread-safe.
+ * This mount's report on the nodes, for the metadata server: the writes that they did not
+ * acknowledge, and the nodes that it cannot reach. A mount repairs only the chunks that it has
+ * open, and only on nodes that it reaches. The server repairs the rest. Thread-safe.
  */
 public final class MissedWrites {
     /** A node is not probed for longer after its last failed request: it may have been removed. */
