@@ -416,6 +416,9 @@ class BufferedFileDataTest {
     void aPassedEpochIsTheEndWithoutTheLease() {
         write(0, random(1, 100_000), 0);
         data.flush(FILE);
+        // A replica that refuses the first write late would make the mount ask for a layout. This
+        // server gives layouts without a lease, so that only the mount's own check refuses.
+        await().until(() -> cluster.nodes.stream().allMatch(n -> n.frames.get() == n.asked.get()));
         var other = mounts.mount(5_000, 10_000);
         assertTrue(other.read(FILE, 0, ByteBuffer.allocate(100_000), true));
         cluster.leaseHeld = false;
