@@ -101,6 +101,9 @@ final class ClusterInvite implements Callable<Integer> {
         if (client) {
             var mount = ConfigFile.load(places.client(), MountConfig.class);
             byte[] password = VolumeCommand.password(server, mount.volume(), mount.passwordFile());
+            for (String volume : volumes) {
+                var _ = VolumeCommand.find(server, volume);
+            }
             request.addVolumes(mount.volume())
                     .addAllVolumes(volumes)
                     .setPassword(ByteString.copyFrom(secret.encrypt(password)));

@@ -126,8 +126,7 @@ final class VolumeCommand {
         return password;
     }
 
-    private static VolumeInfo find(AdminConnection server, String name)
-            throws InterruptedException {
+    static VolumeInfo find(AdminConnection server, String name) throws InterruptedException {
         var found = server.volume(VolumeRequest.newBuilder().setInfo(name).build());
         if (found.getVolumesCount() == 0) {
             throw new CliException(ExitCode.NOT_FOUND, "no volume '" + name + "'");

@@ -158,6 +158,8 @@ final class SetUpAgainTest {
                 () -> assertNotEquals(0, useless.exitCode(), "a token with a wrong password"));
 
         Files.move(safe, password, StandardCopyOption.REPLACE_EXISTING);
+        var mistyped = machines.run(1, "cluster", "invite", "--client", "--volume", "nosuch");
+        assertNotEquals(0, mistyped.exitCode(), "a token for no volume");
         machines.run(2, "cluster", "join", invite("--client"), "--client").orThrow();
         var wrongMachine = machines.run(2, "cluster", "create", "--name", "prod", "--foreground");
         assertEquals(IN_USE, wrongMachine.exitCode(), wrongMachine.errors());
