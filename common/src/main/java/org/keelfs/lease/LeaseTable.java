@@ -287,6 +287,19 @@ public final class LeaseTable {
         return queues.isGrace() && s != null && s.reclaiming;
     }
 
+    /** Inodes on which the session holds WRITE, at most {@code limit}. */
+    public List<InodeId> writable(SessionId session, int limit) {
+        LeaseSession s = sessions.get(session);
+        return s == null
+                ? List.of()
+                : s.leases.entrySet().stream()
+                        .filter(e -> e.getKey() instanceof InodeId)
+                        .filter(e -> e.getValue().mode == LeaseMode.WRITE)
+                        .limit(limit)
+                        .map(e -> e.getKey().inode())
+                        .toList();
+    }
+
     /** The session's lease on this inode; mode NONE when there is none. */
     public LeaseState held(SessionId session, InodeId id) {
         LeaseSession s = sessions.get(session);

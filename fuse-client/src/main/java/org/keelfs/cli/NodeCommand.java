@@ -201,7 +201,9 @@ final class NodeCommand {
         @Option(names = "--stop", description = "The maintenance is over.")
         boolean stop;
 
-        @Option(names = "--force", description = "Also if chunks cannot be used meanwhile.")
+        @Option(
+                names = "--force",
+                description = "Also if chunks cannot be used meanwhile, or a drain ends.")
         boolean force;
 
         @Override

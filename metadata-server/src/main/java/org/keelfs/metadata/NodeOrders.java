@@ -157,6 +157,11 @@ final class NodeOrders {
         }
         if (request.getDuty() == NodeDuty.MAINTAINED) {
             if (!request.getForce()) {
+                if (before.draining()) {
+                    throw new FsException(
+                            Errno.EBUSY,
+                            before.name() + " is being drained; --force ends the drain");
+                }
                 requireMajorities(before, answering);
             }
             return before.maintainedUntil(nowMs() + request.getMaintenanceMs());

@@ -39,6 +39,7 @@ import org.keelfs.metadata.heal.NodeLinks;
 import org.keelfs.metadata.heal.NodeProbes;
 import org.keelfs.metadata.heal.NodeTable;
 import org.keelfs.metadata.heal.ReplicaCensus;
+import org.keelfs.metadata.heal.UnreportedWrites;
 import org.keelfs.metadata.join.CertificateService;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
@@ -120,7 +121,8 @@ public final class RunningServer implements AutoCloseable {
             opened(timer::shutdownNow);
             LocalLog log = openLog();
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
-            var disk = ServerDisk.inUse(config);
+            var _ = LogMarks.takeBack(log, ServerDisk.revocations(config));
+            var disk = new ServerDisk(config);
             var serial = new SerialExecutor(this::onFailure);
             this.transport =
                     opened(
@@ -201,7 +203,8 @@ public final class RunningServer implements AutoCloseable {
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
-        var ends = new SessionEnds(log, executor, sessions, locks, removals);
+        var unreported = new UnreportedWrites(log, clock, table, nodes);
+        var ends = new SessionEnds(log, executor, sessions, locks, removals, unreported);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, log, clock, ends, neighbours, executor);
         NodeLinks links = links(nodes);
@@ -214,9 +217,9 @@ public final class RunningServer implements AutoCloseable {
         var certificates = certificates(base, sessions, leases);
         LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
         Fsck fsck = fsck(base, nodes, links, issuer, leases, healer, garbage, epochs, marks);
-        startTicks(base, timer, layouts::tick, removals::tick, census::tick);
         var probes = new NodeProbes(executor, clock, nodes, links);
         var orders = new NodeOrders(log, executor, clock, nodes, census, probes, healer);
+        startTicks(base, timer, layouts::tick, removals::tick, census::tick);
         startTicks(base, timer, healer::tick, fsck::tick, probes::tick);
         startWatchdog(base.serial(), timer);
         register(table, leases, submits);
@@ -338,7 +341,10 @@ public final class RunningServer implements AutoCloseable {
                 parts.signing(),
                 parts.joins(),
                 config.joinPort(),
-                transport::revoke);
+                revoked -> {
+                    transport.revoke(revoked);
+                    ServerDisk.writeNote(config, revoked);
+                });
     }
 
     /** Ticks end before the log is closed, because they read it. */

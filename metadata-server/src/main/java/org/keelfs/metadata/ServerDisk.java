@@ -5,9 +5,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.namespace.RevocationRow;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -19,15 +23,17 @@ final class ServerDisk {
     /** The last quarter of the reserve is for removals, and for RocksDB's compactions. */
     private static final int LAST_SHARE = 4;
 
+    private static final Pattern REVOKED = Pattern.compile("(?m)^revoked (\\S+) ([0-9]{1,18})$");
+
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final FileStore disk;
     private final long totalBytes;
     private final long reserveBytes;
 
-    private ServerDisk(FileStore disk, long reserveBytes) throws IOException {
-        this.disk = disk;
+    ServerDisk(MetadataConfig config) throws IOException {
+        this.disk = Files.getFileStore(config.dataDir());
         this.totalBytes = disk.getTotalSpace();
-        this.reserveBytes = reserveBytes;
+        this.reserveBytes = (long) config.storeReserveMib() << 20;
     }
 
     /** The directory of the database. */
@@ -50,20 +56,34 @@ final class ServerDisk {
         }
     }
 
-    /** The disk of a database that is open. From now on the server refuses to start without it. */
-    static ServerDisk inUse(MetadataConfig config) throws IOException {
-        if (!Files.exists(note(config))) {
-            String text = "This server does not start without its database.\n";
-            try {
-                AtomicFile.write(note(config), text.getBytes(StandardCharsets.UTF_8), "rw-------");
-            } catch (IOException e) {
-                LOG.warn(
-                        "A start without the disk of the database would not be noticed: {}",
-                        e.toString());
-            }
+    /**
+     * From now on the server refuses to start without its database. The note also has the
+     * revocations: a restored database lacks the latest ones until a node is heard.
+     *
+     * @param revoked for each name the {@link RevocationRow#untilMs}
+     */
+    static void writeNote(MetadataConfig config, Map<String, Long> revoked) {
+        var text = new StringBuilder("This server does not start without its database.\n");
+        revoked.forEach((name, ms) -> text.append("revoked %s %s\n".formatted(name, ms)));
+        try {
+            AtomicFile.write(
+                    note(config), text.toString().getBytes(StandardCharsets.UTF_8), "rw-------");
+        } catch (IOException e) {
+            LOG.warn(
+                    "A start without the disk of the database would not be noticed: {}",
+                    e.toString());
         }
-        return new ServerDisk(
-                Files.getFileStore(config.dataDir()), (long) config.storeReserveMib() << 20);
+    }
+
+    /** The revocations of the note. */
+    static List<RevocationRow> revocations(MetadataConfig config) throws IOException {
+        if (!Files.exists(note(config))) {
+            return List.of();
+        }
+        return REVOKED.matcher(Files.readString(note(config)))
+                .results()
+                .map(line -> new RevocationRow(line.group(1), Long.parseLong(line.group(2))))
+                .toList();
     }
 
     long totalBytes() {

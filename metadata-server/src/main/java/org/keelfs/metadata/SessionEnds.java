@@ -10,6 +10,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.metadata.gc.RemovalDriver;
+import org.keelfs.metadata.heal.UnreportedWrites;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
@@ -38,6 +39,7 @@ final class SessionEnds implements LeaseDriver.Port {
     private final Sessions sessions;
     private final LockDriver locks;
     private final RemovalDriver removals;
+    private final UnreportedWrites unreported;
     private final Map<SessionId, CompletableFuture<Void>> ending = new HashMap<>();
 
     /* Sessions whose process has ended; another process has the lock of the mount now. No process
@@ -52,13 +54,20 @@ final class SessionEnds implements LeaseDriver.Port {
             Executor executor,
             Sessions sessions,
             LockDriver locks,
-            RemovalDriver removals) {
+            RemovalDriver removals,
+            UnreportedWrites unreported) {
+        this.unreported = unreported;
         this.log = log;
         this.executor = executor;
         this.sessions = sessions;
         this.locks = locks;
         this.removals = removals;
         this.anyEvicted = log.read(Evicted::isAny);
+    }
+
+    /** This connection has ended. Its mounts may be dead. */
+    void onClosed(RpcPeer peer) {
+        sessions.detach(peer).forEach(unreported::onSilent);
     }
 
     /** Whether a session was ever evicted that may still write. */
@@ -127,6 +136,9 @@ final class SessionEnds implements LeaseDriver.Port {
         Session session = sessions.find(id);
         limited.say(
                 session == null ? id : session.subject(), "Session " + id + " is evicted: " + why);
+        if (session != null && session.peer() != null) {
+            unreported.onSilent(id);
+        }
         boolean dead = replaced.remove(id);
         anyEvicted |= !dead;
         var _ =

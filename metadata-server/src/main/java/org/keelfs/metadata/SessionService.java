@@ -266,7 +266,7 @@ final class SessionService {
         }
         // One action for a connection: one for each session would outlive the sessions.
         if (sessions.watch(peer)) {
-            peer.onClose(() -> executor.execute(() -> sessions.detach(peer)));
+            peer.onClose(() -> executor.execute(() -> ends.onClosed(peer)));
         }
     }
 

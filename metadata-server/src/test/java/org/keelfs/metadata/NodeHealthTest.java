@@ -21,6 +21,8 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.FsckReply;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -175,6 +177,29 @@ final class NodeHealthTest {
     }
 
     @Test
+    void aDeadWriterMayHaveLeftReplicasBehind() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        await(5, status -> new ClusterHealth(status).isHealthy());
+        mount.client.close();
+        await(3, hasProblem("may have missed writes"));
+    }
+
+    @Test
+    void theStatusKnowsWhatFsckHasLeft() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        long run = fsck(0).getRun();
+        Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> fsck(run).getDone());
+        assertTrue(hasProblem("3 replicas could not be compared").test(status()));
+    }
+
+    private FsckReply fsck(long run) {
+        var request = FsckRequest.newBuilder().setRun(run).build();
+        return TestServer.call(admin, RpcMethod.FSCK, request, FsckReply.parser());
+    }
+
+    @Test
     void aDrainWithoutATargetIsRefused() throws IOException {
         add(8, 8, 8);
         assertRefused(order("node1", NodeDuty.DRAINED), "add a node");
@@ -184,6 +209,7 @@ final class NodeHealthTest {
         assertEquals(NodeState.UP, status().getNodes(0).getState());
         report(4, disk(8 * GIB, 8 * GIB));
         assertEquals(0, order("node1", NodeDuty.DRAINED).getErrno());
+        assertRefused(order("node1", NodeDuty.MAINTAINED), "is being drained");
     }
 
     @Test

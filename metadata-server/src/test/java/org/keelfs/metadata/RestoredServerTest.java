@@ -232,37 +232,44 @@ class RestoredServerTest {
         assertTrue(isRestored());
     }
 
-    @Test
-    void revocationsAndLaterNodesComeBack() throws Exception {
-        bash("cp -a data copy");
+    private TlsIdentity revokedAdministrator() throws IOException {
         TlsIdentity thief = server.authority().issue("thief", Role.ADMIN, List.of());
         var revoke = RevokeRequest.newBuilder().setName("thief").build();
+        RpcClient admin = server.connect("admin", Role.ADMIN);
         assertEquals(
                 0,
-                TestServer.call(
-                                server.connect("admin", Role.ADMIN),
-                                RpcMethod.REVOKE,
-                                revoke,
-                                RevokeReply.parser())
-                        .getErrno());
+                TestServer.call(admin, RpcMethod.REVOKE, revoke, RevokeReply.parser()).getErrno());
+        return thief;
+    }
+
+    private void assertRefused(TlsIdentity thief) throws IOException {
+        RpcClient stolen = server.connect(thief, RpcRequest::isCancelled);
+        var request = StatusRequest.getDefaultInstance();
+        assertThrows(
+                CompletionException.class,
+                () -> TestServer.call(stolen, RpcMethod.STATUS, request, StatusReply.parser()));
+    }
+
+    @Test
+    void aRevocationHoldsBeforeAnyNodeIsHeard() throws Exception {
+        bash("cp -a data copy");
+        TlsIdentity thief = revokedAdministrator();
+        restore();
+        assertRefused(thief);
+    }
+
+    @Test
+    void revocationsAndLaterNodesComeBackOnAnotherHost() throws Exception {
+        bash("cp -a data copy");
+        TlsIdentity thief = revokedAdministrator();
         register(4);
         heartbeat(1);
         store(4).setChunks(7);
-        restore();
-
+        restart("rm -r data pki/metadata1.started; cp -a copy data");
         register(1, 5, 4);
-
         assertEquals(4, numbers.get(4));
         assertTrue(numbers.get(5) > 4);
-        RpcClient stolen = server.connect(thief, RpcRequest::isCancelled);
-        assertThrows(
-                CompletionException.class,
-                () ->
-                        TestServer.call(
-                                stolen,
-                                RpcMethod.STATUS,
-                                StatusRequest.getDefaultInstance(),
-                                StatusReply.parser()));
+        assertRefused(thief);
     }
 
     @Test

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
@@ -104,6 +105,40 @@ final class RestoreTest {
             assertSaysRestored(cluster.admin("fsck"));
             cluster.admin("fsck", "--repair").orThrow();
             Cluster.await(SHELL, "health", () -> cluster.admin("status").exitCode() == 0);
+        }
+    }
+
+    /** The first search finds each chunk on one node. Two later nodes have the majority. */
+    @Test
+    void nodesThatTheCopyDoesNotKnowStartLate() {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+            write(cluster, "old");
+            cluster.stop("mount1");
+            cluster.stop(SERVER);
+            copy(cluster, "copy");
+            String run = cluster.directory().toString();
+            cluster.script("up", List.of("--dir", run, "--nodes", "5"), SHELL).orThrow();
+            cluster.admin("node", "drain", "node1").orThrow();
+            cluster.admin("node", "drain", "node2").orThrow();
+            cluster.stop("mount1");
+            cluster.stop(SERVER);
+            List<String> late = List.of("node4", "node5");
+            late.forEach(cluster::pause);
+            bash(cluster, "rm -r '%1$s'; cp -a copy '%1$s'".formatted(cluster.data(SERVER)));
+            Background starting = cluster.upInBackground();
+            Cluster.await(
+                    SHELL,
+                    "a search without the late nodes",
+                    () -> cluster.admin("fsck").output().contains("copy are off (2)"));
+
+            late.forEach(cluster::resume);
+            var _ = starting.join(SHELL);
+            Cluster.await(
+                    SHELL,
+                    "the late nodes",
+                    () -> !cluster.admin("fsck").output().contains("copy are off"));
+            cluster.admin("fsck", "--repair").orThrow();
+            check(cluster, "old");
         }
     }
 

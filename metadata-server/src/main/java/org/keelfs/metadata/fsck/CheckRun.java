@@ -34,6 +34,9 @@ final class CheckRun implements Runnable {
     /** A repair may uncover another mistake, and a program may change a name just before it. */
     private static final int TABLE_ROUNDS_MAX = 4;
 
+    private static final String UNKNOWN_NODES =
+            "nodes that joined since the copy are off (%d): start them before you remove a lost file";
+
     private final Fsck.Parts parts;
     private final Report report;
     private final boolean repairs;
@@ -121,7 +124,13 @@ final class CheckRun implements Runnable {
                             ? "--repair accepts it, and deletes the data of all later files"
                             : "start or remove the nodes "
                                     + search.silent().stream().map(NodeId::value).toList();
-            String detail = "the database is an older copy" + (ended ? "" : "; " + next);
+            long absent =
+                    CompletableFuture.supplyAsync(parts.marks()::unknownNodes, parts.executor())
+                            .join();
+            String detail =
+                    "the database is an older copy"
+                            + (ended ? "" : "; " + next)
+                            + (absent == 0 ? "" : "; " + UNKNOWN_NODES.formatted(absent));
             tell(List.of(new Finding(Finding.Kind.RESTORED, null, null, detail, null)), ended);
         }
         var missing = new ListedFindings<Finding>(_ -> false);
@@ -147,6 +156,7 @@ final class CheckRun implements Runnable {
         report.begin(
                 "replicas", parts.log().<Long>read(tables -> tables.counter(Counter.LIVE_CHUNKS)));
         parts.log().read(Tables::nodes).forEach(node -> nodeNames.put(node.id(), node.name()));
+        long beganNs = parts.clock().nanoTime();
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
         var found = new ListedFindings<Verdict>(replicaRepair::isPossible);
         check.run(_ -> true, verdicts -> verdicts.forEach(found::add));
@@ -159,6 +169,25 @@ final class CheckRun implements Runnable {
         tell(findings(repaired, mender), true);
         tell(findings(left, mender), false);
         report.addLeft(found.others());
+        boolean complete = found.others() == 0;
+        CompletableFuture.runAsync(() -> tellStatus(left, complete, beganNs), parts.executor())
+                .join();
+    }
+
+    /**
+     * The status must not say "healthy" about what this check has left. Runs on the executor.
+     *
+     * @param complete whether all other chunks are good
+     */
+    private void tellStatus(List<Verdict> left, boolean complete, long beganNs) {
+        if (complete) {
+            parts.nodes().onAllChunksCompared(beganNs);
+        }
+        long nowNs = parts.clock().nanoTime();
+        for (Verdict verdict : left) {
+            verdict.toCompareAgain()
+                    .forEach(node -> parts.nodes().onUnrepaired(node, verdict.row().id(), nowNs));
+        }
     }
 
     private List<Finding> findings(List<Verdict> verdicts, ReplicaMender mender) {

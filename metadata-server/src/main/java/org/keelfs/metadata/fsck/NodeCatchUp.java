@@ -118,15 +118,12 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
         found.stream().filter(verdict -> !tried.contains(verdict)).forEach(this::tryAgain);
     }
 
-    /** A silent node is compared when it is back. One chunk above the limit stands for all. */
+    /** One chunk above the limit stands for all. */
     private void tryAgain(Verdict verdict) {
-        for (Replica replica : verdict.bad()) {
-            if (replica.state() != Replica.State.SILENT
-                    && replica.state() != Replica.State.REMOVED) {
-                Set<ChunkId> ids = unrepaired.computeIfAbsent(replica.node(), _ -> new HashSet<>());
-                if (ids.size() <= NodeTable.MISSED_CHUNKS_MAX) {
-                    ids.add(verdict.row().id());
-                }
+        for (NodeId node : verdict.toCompareAgain()) {
+            Set<ChunkId> ids = unrepaired.computeIfAbsent(node, _ -> new HashSet<>());
+            if (ids.size() <= NodeTable.MISSED_CHUNKS_MAX) {
+                ids.add(verdict.row().id());
             }
         }
     }

@@ -130,10 +130,19 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
 
     /**
      * A program may write the chunk while its nodes are asked. So a replica is bad only if two
-     * looks at it show the same.
+     * looks at it show the same, or if it has changed alone.
      */
     boolean confirms(@Nullable Verdict before) {
-        return before != null && bad.stream().anyMatch(before.bad::contains);
+        return before != null
+                && (bad.stream().anyMatch(before.bad::contains) || stoodStill(before));
+    }
+
+    private boolean stoodStill(Verdict before) {
+        return good().size() >= row.replicas().majority() && good().equals(before.good());
+    }
+
+    private List<Replica> good() {
+        return replicas.stream().filter(replica -> !bad.contains(replica)).toList();
     }
 
     /** Whether all bad replicas are on silent or removed nodes. These need no second check. */
@@ -141,6 +150,17 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         return bad.stream()
                 .map(Replica::state)
                 .allMatch(s -> s == Replica.State.SILENT || s == Replica.State.REMOVED);
+    }
+
+    /** The bad replicas to compare again. A silent node is compared when it is back. */
+    List<NodeId> toCompareAgain() {
+        return bad.stream()
+                .filter(
+                        r ->
+                                r.state() != Replica.State.SILENT
+                                        && r.state() != Replica.State.REMOVED)
+                .map(Replica::node)
+                .toList();
     }
 
     /** Whether a removed node is a member. The healer gives the chunk another one. */

@@ -12,18 +12,23 @@ import org.keelfs.model.ChunkId;
  */
 final class MissedChunks {
     /**
+     * @param sinceNs when the server learned of it
      * @param unrepaired whether the last comparison left the replica behind
      */
-    private record Due(long atNs, boolean unrepaired) {}
+    private record Due(long sinceNs, boolean unrepaired) {
+        long atNs() {
+            return unrepaired ? sinceNs + NodeTable.RETRY_NS : sinceNs;
+        }
+    }
 
     private final Map<ChunkId, Due> chunks = new HashMap<>();
 
     /** Returns false when the list is full. */
-    boolean add(ChunkId chunk, long atNs, boolean unrepaired) {
+    boolean add(ChunkId chunk, long nowNs, boolean unrepaired) {
         if (chunks.size() >= NodeTable.MISSED_CHUNKS_MAX && !chunks.containsKey(chunk)) {
             return false;
         }
-        chunks.put(chunk, new Due(atNs, unrepaired));
+        chunks.put(chunk, new Due(nowNs, unrepaired));
         return true;
     }
 
@@ -37,7 +42,7 @@ final class MissedChunks {
 
     Stream<ChunkId> due(long nowNs) {
         return chunks.entrySet().stream()
-                .filter(each -> nowNs - each.getValue().atNs >= 0)
+                .filter(each -> nowNs - each.getValue().atNs() >= 0)
                 .map(Map.Entry::getKey);
     }
 
@@ -47,6 +52,6 @@ final class MissedChunks {
                 .removeIf(
                         each ->
                                 compared.test(each.getKey())
-                                        && beganNs - each.getValue().atNs >= 0);
+                                        && beganNs - each.getValue().sinceNs >= 0);
     }
 }

@@ -43,7 +43,7 @@ public final class NodeTable {
     private static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
 
     /** Pause before the next comparison of a replica that did not answer or stayed behind. */
-    private static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
+    static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
 
     private final long silenceNs;
 
@@ -320,19 +320,20 @@ public final class NodeTable {
 
     /** A mount reports a write that a node has not acknowledged. Chunk 0 stands for many. */
     public void onMissed(NodeId id, ChunkId chunk, long nowNs) {
-        compareAt(id, chunk, nowNs, false);
+        compareLater(id, chunk, nowNs, false);
     }
 
     /** A replica has not answered its comparison, or has stayed behind. */
     public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
-        compareAt(id, chunk, nowNs + RETRY_NS, true);
+        compareLater(id, chunk, nowNs, true);
     }
 
-    private void compareAt(NodeId id, ChunkId chunk, long atNs, boolean unrepaired) {
+    private void compareLater(NodeId id, ChunkId chunk, long nowNs, boolean unrepaired) {
         Node node = nodes.get(id);
-        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, atNs, unrepaired))) {
+        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, unrepaired))) {
             return;
         }
+        long atNs = unrepaired ? nowNs + RETRY_NS : nowNs;
         // A comparison that begins later covers this chunk. An earlier one may be past it.
         if (!node.next.wasAway || atNs - node.next.atNs > 0) {
             node.next = new Comparison(atNs, true);
@@ -351,6 +352,11 @@ public final class NodeTable {
     /** The replicas of these chunks were compared from this time on. */
     public void onChunksCompared(Set<ChunkId> compared, long beganNs) {
         nodes.values().forEach(node -> node.missed.onCompared(compared::contains, beganNs));
+    }
+
+    /** The replicas of all chunks were compared from this time on. */
+    public void onAllChunksCompared(long beganNs) {
+        nodes.values().forEach(node -> node.missed.onCompared(_ -> true, beganNs));
     }
 
     /** Nodes that are alive. */

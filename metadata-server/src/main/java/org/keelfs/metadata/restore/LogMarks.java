@@ -113,6 +113,11 @@ public final class LogMarks {
         return hasWaited() || registered() >= Math.max(expectedNodes, present().count());
     }
 
+    /** At least this many nodes have joined since the copy was made, and have not come back. */
+    public long unknownNodes() {
+        return Math.max(0, expectedNodes - nodes.all().size());
+    }
+
     /** A mark for this store. Completes when the log is durable up to here. */
     public CompletableFuture<LogMark> markFor(NodeRow store) {
         if (log.appliedPosition() != markedAt) {
@@ -201,24 +206,38 @@ public final class LogMarks {
     }
 
     private void takeBack(List<Revocation> shown) {
+        List<RevocationRow> genuine = new ArrayList<>();
+        for (Revocation each : shown) {
+            var row = new RevocationRow(each.getName(), each.getUntilMs());
+            if (areEqual(signed(row).getMac(), each.getMac())) {
+                genuine.add(row);
+            }
+        }
+        if (takeBack(log, genuine)) {
+            onRevoked.run();
+        }
+    }
+
+    /**
+     * Records those of these revocations that the database lacks. Returns whether there are any.
+     */
+    public static boolean takeBack(MetadataLog log, List<RevocationRow> rows) {
         Map<String, Long> known = new HashMap<>();
         log.read(Tables::revocations).forEach(row -> known.put(row.name(), row.untilMs()));
         List<RevocationRow> lost = new ArrayList<>();
-        for (Revocation each : shown) {
-            var row = new RevocationRow(each.getName(), each.getUntilMs());
+        for (RevocationRow row : rows) {
             if (row.untilMs() > known.getOrDefault(row.name(), 0L)
                     && (known.size() < MessageLimits.REVOCATIONS_MAX
-                            || known.containsKey(row.name()))
-                    && areEqual(signed(row).getMac(), each.getMac())) {
+                            || known.containsKey(row.name()))) {
                 known.put(row.name(), row.untilMs());
                 lost.add(row);
             }
         }
-        if (!lost.isEmpty()) {
-            LOG.warn("{} revocations that the database had lost are in force again", lost.size());
-            apply(new RestoreStep.Revoke(lost));
-            onRevoked.run();
+        if (lost.isEmpty()) {
+            return false;
         }
+        LOG.warn("{} revocations that the database had lost are in force again", lost.size());
+        return log.submit(new RestoreStep.Revoke(lost)).join().result();
     }
 
     private void apply(MetadataCommand<Boolean> command) {

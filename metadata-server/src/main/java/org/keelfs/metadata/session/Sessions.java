@@ -158,10 +158,16 @@ public final class Sessions {
         return watched.add(peer);
     }
 
-    /** This connection has ended. */
-    public void detach(RpcPeer peer) {
+    /** This connection has ended. Returns the sessions that have no other one. */
+    public List<SessionId> detach(RpcPeer peer) {
         watched.remove(peer);
-        open.values().forEach(session -> session.peers.remove(peer));
+        List<SessionId> silent = new ArrayList<>();
+        for (Session session : open.values()) {
+            if (session.peers.remove(peer) && session.peers.isEmpty()) {
+                silent.add(session.id);
+            }
+        }
+        return silent;
     }
 
     public boolean isAttached(Session session, RpcPeer peer) {

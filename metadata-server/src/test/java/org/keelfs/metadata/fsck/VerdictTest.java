@@ -176,6 +176,12 @@ final class VerdictTest {
     }
 
     @Test
+    void aReplicaThatChangesAloneIsBad() {
+        Verdict before = bad(Kind.DIVERGING, has(9, 4), has(9, 4), has(9, 7));
+        assertTrue(bad(Kind.DIVERGING, has(9, 4), has(9, 4), has(9, 8)).confirms(before));
+    }
+
+    @Test
     void aDamagedReplicaIsReplacedOnItsNode() {
         Verdict damaged = bad(Kind.UNDER_REPLICATED, is(State.DAMAGED), has(9, 4), has(9, 4));
         assertFalse(NONE.isPossible(damaged));
