@@ -91,6 +91,13 @@ public final class RpcTransport implements AutoCloseable {
 
     private final RpcConfig config;
     private final RpcStatistics statistics = new RpcStatistics();
+
+    /**
+     * By number of arenas. Netty cannot close a pool, and each thread that has used a pool keeps it
+     * alive. So a pool of its own would outlive each transport.
+     */
+    private static final Map<Integer, ByteBufAllocator> POOLS = new ConcurrentHashMap<>();
+
     private final ProgressMark progress = new ProgressMark();
     private volatile TlsContexts tls;
     private volatile long certificateUntilMs;
@@ -124,16 +131,7 @@ public final class RpcTransport implements AutoCloseable {
         this.config = config;
         this.tls = TlsContexts.of(identity);
         this.certificateUntilMs = identity.certificate().getNotAfter().getTime();
-        this.allocator =
-                new PooledByteBufAllocator(
-                        true,
-                        0,
-                        config.eventLoops(),
-                        PAGE_BYTES,
-                        ARENA_MAX_ORDER,
-                        PooledByteBufAllocator.defaultSmallCacheSize(),
-                        PooledByteBufAllocator.defaultNormalCacheSize(),
-                        false);
+        this.allocator = POOLS.computeIfAbsent(config.eventLoops(), RpcTransport::newPool);
         IoHandlerFactory io =
                 Epoll.isAvailable() ? EpollIoHandler.newFactory() : NioIoHandler.newFactory();
         if (!Epoll.isAvailable()) {
@@ -280,6 +278,18 @@ public final class RpcTransport implements AutoCloseable {
 
     RpcConfig config() {
         return config;
+    }
+
+    private static ByteBufAllocator newPool(int arenas) {
+        return new PooledByteBufAllocator(
+                true,
+                0,
+                arenas,
+                PAGE_BYTES,
+                ARENA_MAX_ORDER,
+                PooledByteBufAllocator.defaultSmallCacheSize(),
+                PooledByteBufAllocator.defaultNormalCacheSize(),
+                false);
     }
 
     ByteBufAllocator allocator() {
