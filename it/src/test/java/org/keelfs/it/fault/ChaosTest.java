@@ -61,19 +61,22 @@ final class ChaosTest {
         assertNothingIsLeft();
     }
 
-    /** Another program writes to the files: that looks like a loss. */
+    /**
+     * Another program writes to the files: that looks like a loss. It does so again and again,
+     * because the run may replace a file before it compares it.
+     */
     @Test
     void aWrongByteEndsTheRun() throws IOException {
         String root = System.getProperty("keelfs.root", ".");
         String script =
                 """
                 '%s/scripts/chaos' --minutes 5 &
-                files=(keelfs-chaos.*/run/mnt1/files/*)
-                until [ "${#files[@]}" -ge 5 ]; do
-                    sleep 0.1
-                    files=(keelfs-chaos.*/run/mnt1/files/*)
+                while kill -0 $! 2>/dev/null; do
+                    for file in keelfs-chaos.*/run/mnt1/files/*; do
+                        [ ! -f "$file" ] || echo >>"$file" || true
+                    done
+                    sleep 1
                 done
-                for file in "${files[@]}"; do echo >>"$file"; done
                 wait $!
                 """
                         .formatted(Path.of(root).toAbsolutePath());
