@@ -1,5 +1,5 @@
 <configuration>
-  <conversionRule conversionWord="printable" class="org.keelfs.config.PrintableMessage"/>
+  <conversionRule conversionWord="printable" class="org.keelfs.process.PrintableMessage"/>
   <!-- One log for every process: standard error, which scripts/up sends to DIR/log/NAME.log. The level is
        KEELFS_LOG_LEVEL, else what scripts/keelfs wants of the command, else INFO. -->
   <appender name="STDERR" class="ch.qos.logback.core.ConsoleAppender">
@@ -9,7 +9,7 @@
     </encoder>
   </appender>
   <!-- The last lines, for `keelfs debug collect`. -->
-  <appender name="RECENT" class="org.keelfs.config.RecentLog"/>
+  <appender name="RECENT" class="org.keelfs.process.RecentLog"/>
   <logger name="io.netty" level="WARN"/>
   <!-- A machine without a network card is no fault. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>

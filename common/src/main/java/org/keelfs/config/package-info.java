@@ -1,4 +1,4 @@
-/** Documented settings, and the interface of the server processes that the command line starts. */
+/** Documented settings, and the files that they name. */
 @NullMarked
 package org.keelfs.config;
 

@@ -1,5 +1,25 @@
 package org.keelfs.cli;
 
+import org.keelfs.cli.admin.DashboardCommand;
+import org.keelfs.cli.admin.DebugCommand;
+import org.keelfs.cli.admin.FsckCommand;
+import org.keelfs.cli.admin.HealCommand;
+import org.keelfs.cli.admin.NodeCommand;
+import org.keelfs.cli.admin.PkiCommand;
+import org.keelfs.cli.admin.StatusCommand;
+import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.cluster.ClusterCommand;
+import org.keelfs.cli.cluster.DownCommand;
+import org.keelfs.cli.cluster.UpCommand;
+import org.keelfs.cli.mount.BenchCommand;
+import org.keelfs.cli.mount.GetCommand;
+import org.keelfs.cli.mount.LsCommand;
+import org.keelfs.cli.mount.MountCommand;
+import org.keelfs.cli.mount.NfsCommand;
+import org.keelfs.cli.mount.PutCommand;
+import org.keelfs.cli.mount.TopCommand;
+import org.keelfs.cli.mount.UmountCommand;
+import org.keelfs.cli.mount.WaitsCommand;
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */

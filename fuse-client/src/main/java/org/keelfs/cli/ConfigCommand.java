@@ -2,9 +2,12 @@ package org.keelfs.cli;
 
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
-import org.keelfs.config.Daemon;
+import org.keelfs.process.Daemon;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 

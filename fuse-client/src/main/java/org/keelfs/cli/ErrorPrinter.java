@@ -10,6 +10,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.output.ExitCode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;

@@ -4,7 +4,8 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.keelfs.config.Release;
+import org.keelfs.cli.output.CheckedOutput;
+import org.keelfs.process.Release;
 import picocli.AutoComplete.GenerateCompletion;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
@@ -32,9 +33,6 @@ import picocli.CommandLine.ParseResult;
             "8:some chunks have too few replicas, or fsck has left something"
         })
 public class Keelfs {
-    /** The script that starts this program. */
-    static final String LAUNCHER = System.getProperty("keelfs.launcher", "keelfs");
-
     /** Runs one command and ends the process with its {@code ExitCode}. */
     public static void main(String[] args) {
         System.exit(CheckedOutput.run(new FileOutputStream(FileDescriptor.out), () -> run(args)));

@@ -3,7 +3,9 @@ package org.keelfs.cli;
 import java.nio.file.Path;
 import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
-import org.keelfs.config.Daemon;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.process.Daemon;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 

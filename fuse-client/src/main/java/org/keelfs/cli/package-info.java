@@ -1,4 +1,4 @@
-/** The command line and its exit codes. */
+/** The entry of the command line. The commands are in the packages below. */
 @NullMarked
 package org.keelfs.cli;
 

@@ -3,8 +3,8 @@ package org.keelfs.fuse;
 import java.time.Duration;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.vfs.FileSystem;
 import org.keelfs.fuse.kernel.MountException;
 
 /**

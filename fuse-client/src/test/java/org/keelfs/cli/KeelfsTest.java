@@ -27,6 +27,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.output.CheckedOutput;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigException;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;

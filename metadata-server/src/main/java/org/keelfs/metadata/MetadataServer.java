@@ -2,11 +2,11 @@ package org.keelfs.metadata;
 
 import java.nio.file.Path;
 import java.util.concurrent.CountDownLatch;
-import org.keelfs.config.BootWaits;
 import org.keelfs.config.ConfigFile;
-import org.keelfs.config.Daemon;
-import org.keelfs.config.DaemonProcess;
-import org.keelfs.config.OldGeneration;
+import org.keelfs.process.BootWaits;
+import org.keelfs.process.Daemon;
+import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

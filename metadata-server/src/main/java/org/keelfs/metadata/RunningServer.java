@@ -24,32 +24,42 @@ import java.util.stream.Stream;
 import org.keelfs.base.Clock;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.SerialExecutor;
-import org.keelfs.config.DaemonProcess;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.layout.Epochs;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
+import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.gc.RemovalDriver;
-import org.keelfs.metadata.heal.NodeLinks;
-import org.keelfs.metadata.heal.NodeProbes;
-import org.keelfs.metadata.heal.NodeTable;
-import org.keelfs.metadata.heal.ReplicaCensus;
-import org.keelfs.metadata.heal.UnreportedWrites;
+import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.join.CertificateService;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.layout.ReserveEpochsCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.LocalLog;
-import org.keelfs.metadata.repair.Healer;
+import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.nodes.NodeProbes;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.nodes.UnreportedWrites;
 import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.metadata.service.Blockers;
+import org.keelfs.metadata.service.ClusterService;
+import org.keelfs.metadata.service.ClusterStatus;
+import org.keelfs.metadata.service.MetadataService;
+import org.keelfs.metadata.service.NodeOrders;
+import org.keelfs.metadata.service.NodeService;
+import org.keelfs.metadata.service.ReadService;
+import org.keelfs.metadata.service.ServerDisk;
+import org.keelfs.metadata.service.SessionEnds;
+import org.keelfs.metadata.service.SessionService;
+import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.metrics.Meters;
@@ -59,6 +69,7 @@ import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcHandler;
@@ -112,7 +123,7 @@ public final class RunningServer implements AutoCloseable {
         this.onFatal = onFatal;
         try {
             TlsIdentity identity = readIdentity();
-            ServerDisk.requireMounted(config);
+            StartNote.requireMounted(config);
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
             ScheduledExecutorService timer =
@@ -121,8 +132,8 @@ public final class RunningServer implements AutoCloseable {
             opened(timer::shutdownNow);
             LocalLog log = openLog();
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
-            var _ = LogMarks.takeBack(log, ServerDisk.revocations(config));
-            var disk = new ServerDisk(config);
+            var _ = LogMarks.takeBack(log, StartNote.revocations(config));
+            var disk = new ServerDisk(config.dataDir(), (long) config.storeReserveMib() << 20);
             var serial = new SerialExecutor(this::onFailure);
             this.transport =
                     opened(
@@ -237,7 +248,7 @@ public final class RunningServer implements AutoCloseable {
                         log,
                         executor,
                         sessions,
-                        config,
+                        new SessionService.Times(config.leaseTermMs(), config.renewMs()),
                         ends,
                         leases,
                         layouts,
@@ -343,7 +354,7 @@ public final class RunningServer implements AutoCloseable {
                 config.joinPort(),
                 revoked -> {
                     transport.revoke(revoked);
-                    ServerDisk.writeNote(config, revoked);
+                    StartNote.write(config, revoked);
                 });
     }
 
@@ -472,7 +483,7 @@ public final class RunningServer implements AutoCloseable {
         long mib = 1L << 20;
         return opened(
                 LocalLog.open(
-                        ServerDisk.database(config),
+                        StartNote.database(config),
                         new StoreBudget(
                                 config.storeCacheMib() * mib,
                                 config.storeMemtableMib() * mib,

@@ -1,4 +1,4 @@
-/** Composition root of the metadata server, and its RPC service. */
+/** Composition root of the metadata server. */
 @NullMarked
 package org.keelfs.metadata;
 

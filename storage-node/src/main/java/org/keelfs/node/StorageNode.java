@@ -6,11 +6,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
-import org.keelfs.config.BootWaits;
 import org.keelfs.config.ConfigFile;
-import org.keelfs.config.Daemon;
-import org.keelfs.config.DaemonProcess;
-import org.keelfs.config.OldGeneration;
+import org.keelfs.process.BootWaits;
+import org.keelfs.process.Daemon;
+import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

@@ -8,13 +8,13 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import org.keelfs.config.DaemonProcess;
-import org.keelfs.config.OldGeneration;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountOptions;
+import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 

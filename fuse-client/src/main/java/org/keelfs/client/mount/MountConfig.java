@@ -3,7 +3,7 @@ package org.keelfs.client.mount;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Set;
-import org.keelfs.client.vfs.AccessRule;
+import org.keelfs.client.api.AccessRule;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
 

@@ -8,6 +8,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.data.FileData;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 

@@ -2,6 +2,8 @@ package org.keelfs.client.vfs;
 
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileLock;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.lock.LockWant;
 import org.keelfs.client.namespace.NamespaceWriter;

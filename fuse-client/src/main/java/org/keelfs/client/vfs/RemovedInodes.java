@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.AttributeChange;
 import org.keelfs.model.Attributes;
 
 /**

@@ -1,4 +1,4 @@
-/** POSIX operations on inodes, handles and locks; no FUSE type, no RPC type. */
+/** System calls on inodes, handles and locks; no FUSE type, no RPC type. */
 @NullMarked
 package org.keelfs.client.vfs;
 

@@ -1,7 +1,7 @@
 package org.keelfs.fuse.jnr;
 
 import org.jspecify.annotations.Nullable;
-import org.keelfs.client.vfs.AttributeChange;
+import org.keelfs.client.api.AttributeChange;
 
 /**
  * Collects the changes of one libfuse callback into an {@link AttributeChange}. Used by one thread.

@@ -2,7 +2,7 @@ package org.keelfs.fuse.kernel;
 
 import java.util.Arrays;
 import java.util.concurrent.ConcurrentHashMap;
-import org.keelfs.client.vfs.Call;
+import org.keelfs.client.api.Call;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Extension;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InHeader;
 import org.keelfs.model.Caller;

@@ -2,8 +2,8 @@ package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.client.vfs.DirectorySink;
-import org.keelfs.client.vfs.Entry;
+import org.keelfs.client.api.DirectorySink;
+import org.keelfs.client.api.Entry;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Dirent;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.EntryOut;
 import org.keelfs.model.FileType;

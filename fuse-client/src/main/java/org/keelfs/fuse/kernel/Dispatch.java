@@ -7,13 +7,13 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileLock;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.lease.KernelCache;
-import org.keelfs.client.vfs.AttributeChange;
-import org.keelfs.client.vfs.Call;
-import org.keelfs.client.vfs.Created;
-import org.keelfs.client.vfs.Entry;
-import org.keelfs.client.vfs.FileLock;
-import org.keelfs.client.vfs.FileSystem;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.BatchForgetIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CopyFileRange;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CreateIn;
@@ -82,7 +82,7 @@ final class Dispatch {
      *
      * @return length of the reply's body at {@link Exchange#BODY_AT}, or {@link #NO_REPLY}
      * @throws FsException the errno to reply
-     * @throws org.keelfs.client.vfs.WouldBlock when the request must be served again with {@code
+     * @throws org.keelfs.client.api.WouldBlock when the request must be served again with {@code
      *     mayBlock}
      */
     int serve(Exchange x, boolean mayBlock) {

@@ -1,10 +1,10 @@
 package org.keelfs.fuse.kernel;
 
 import java.nio.ByteBuffer;
-import org.keelfs.client.vfs.AttributesAnswer;
-import org.keelfs.client.vfs.Entry;
-import org.keelfs.client.vfs.FileSystemStatistics;
-import org.keelfs.client.vfs.Opened;
+import org.keelfs.client.api.AttributesAnswer;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileSystemStatistics;
+import org.keelfs.client.api.Opened;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Attr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.AttrOut;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.EntryOut;

@@ -3,7 +3,7 @@ package org.keelfs.fuse.kernel;
 import java.nio.ByteBuffer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.vfs.FileLock;
+import org.keelfs.client.api.FileLock;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.FileLockValue;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.LkIn;
 

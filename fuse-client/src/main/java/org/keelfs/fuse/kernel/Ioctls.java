@@ -5,8 +5,8 @@ import static org.keelfs.base.FsException.require;
 import java.nio.ByteBuffer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.vfs.Call;
-import org.keelfs.client.vfs.FileSystem;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Fsxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Ioctl;
 

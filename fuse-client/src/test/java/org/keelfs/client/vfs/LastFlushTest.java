@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import java.nio.ByteBuffer;
 import java.util.function.LongConsumer;
 import org.junit.jupiter.api.Test;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;

@@ -3,6 +3,8 @@ package org.keelfs.client.vfs;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import org.keelfs.base.Clock;
+import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.KernelCache;

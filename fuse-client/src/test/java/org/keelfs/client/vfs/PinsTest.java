@@ -10,6 +10,8 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.Pins;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.rpc.RpcCaller;
@@ -17,7 +19,7 @@ import org.keelfs.rpc.RpcMethod;
 
 @Timeout(60)
 class PinsTest {
-    /** {@link KeptFiles} has no file to unpin when programs have opened all its files again. */
+    /** {@code KeptFiles} has no file to unpin when programs have opened all its files again. */
     @Test
     void noBatchIsSentWithoutAFileToUnpin() {
         var server = new OneMountServer();

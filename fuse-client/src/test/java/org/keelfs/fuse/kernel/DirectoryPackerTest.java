@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import org.junit.jupiter.api.Test;
-import org.keelfs.client.vfs.Entry;
+import org.keelfs.client.api.Entry;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Dirent;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.EntryOut;
 import org.keelfs.model.Attributes;

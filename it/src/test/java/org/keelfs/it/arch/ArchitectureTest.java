@@ -41,7 +41,10 @@ final class ArchitectureTest {
 
     /** Composition roots: the packages that wire a process together, and the command line. */
     private static final String[] ROOTS =
-            packages("node", "metadata", "client.mount", "cli", "it..");
+            packages("node", "metadata", "client.mount", "cli..", "it..");
+
+    private static final String[] SYSTEM_CALLS =
+            packages("client.vfs", "client.directory", "client.inode", "client.kernel");
 
     private static final JavaClasses CLASSES =
             new ClassFileImporter()
@@ -217,10 +220,10 @@ final class ArchitectureTest {
     @Nested
     final class Client {
         @Test
-        void adaptersKnowTheVfsAndThePortToTheKernelCache() {
+        void adaptersKnowTheApiAndThePortToTheKernelCache() {
             uses(
                     "fuse..",
-                    "client.vfs",
+                    "client.api",
                     "client.activity",
                     "client.lease",
                     "buffer..",
@@ -239,14 +242,26 @@ final class ArchitectureTest {
         /** The messages of wire are the vocabulary it shares with the server's commands. */
         @Test
         void vfsKnowsNoCallsAndNoAdapter() {
-            clientPackageUses("vfs", "cache", "data", "meta", "lease", "lock", "namespace");
+            clientPackageUses("vfs", "api", "directory", "inode", "kernel", "cache", "data", "meta", "lease", "lock", "namespace");
             check(
                     noClasses()
                             .that()
-                            .resideInAPackage(ROOT + "client.vfs")
+                            .resideInAnyPackage(SYSTEM_CALLS)
                             .should()
                             .dependOnClassesThat()
                             .resideInAnyPackage(packages("fuse..", "rpc..")));
+        }
+
+        @Test
+        void theApiKnowsNothingOfTheClient() {
+            uses("client.api", "base..", "model..");
+        }
+
+        @Test
+        void directoriesUseInodesAndInodesUseTheKernelCaches() {
+            clientPackageUses("directory", "api", "inode", "kernel", "cache", "data", "meta", "lease", "namespace");
+            clientPackageUses("inode", "api", "kernel", "cache", "data", "meta", "lease", "namespace");
+            clientPackageUses("kernel", "api", "cache", "lease");
         }
 
         /**
@@ -258,7 +273,7 @@ final class ArchitectureTest {
             check(
                     noClasses()
                             .that()
-                            .resideInAPackage(ROOT + "client.vfs")
+                            .resideInAnyPackage(SYSTEM_CALLS)
                             .should()
                             .accessTargetWhere(
                                     call(MetadataSession.class, "submit", "submitUntilAnswered")));
@@ -310,18 +325,37 @@ final class ArchitectureTest {
         }
 
         private static void clientPackageUses(String name, String... others) {
-            String[] allowed =
-                    Stream.of(others).map(other -> ROOT + "client." + other).toArray(String[]::new);
-            var otherClientPackages =
-                    resideInAPackage(ROOT + "client..")
-                            .and(not(resideInAPackage(ROOT + "client." + name)))
-                            .and(not(resideInAnyPackage(allowed)));
-            check(
-                    noClasses()
-                            .that()
-                            .resideInAPackage(ROOT + "client." + name)
-                            .should()
-                            .dependOnClassesThat(otherClientPackages));
+            usesSiblings("client", name, others);
+        }
+    }
+
+    @Nested
+    final class CommandLine {
+        @Test
+        void commandsUseTheHostAndTheOutput() {
+            usesSiblings("cli", "output");
+            usesSiblings("cli", "host", "output");
+            usesSiblings("cli", "admin", "host", "output");
+            usesSiblings("cli", "mount", "admin", "host", "output");
+            usesSiblings("cli", "cluster", "admin", "host", "output");
+        }
+    }
+
+    @Nested
+    final class Server {
+        @Test
+        void onlyTheRootKnowsTheServices() {
+            only(ROOT + "metadata.service", "metadata", "metadata.service");
+        }
+
+        @Test
+        void commandsKnowOnlyTheLog() {
+            usesSiblings("metadata", "command", "log");
+        }
+
+        @Test
+        void theRegistryOfNodesDoesNotHeal() {
+            usesSiblings("metadata", "nodes", "log", "monitor", "placement");
         }
     }
 
@@ -363,20 +397,15 @@ final class ArchitectureTest {
         void picocliStaysInTheCommandLine() {
             only("picocli..", "cli..");
         }
-
-        private static void only(String library, String... homes) {
-            check(
-                    noClasses()
-                            .that()
-                            .resideOutsideOfPackages(packagesAnd(ROOT + "it..", homes))
-                            .should()
-                            .dependOnClassesThat()
-                            .resideInAPackage(library));
-        }
     }
 
     @Nested
     final class CompositionRoots {
+        @Test
+        void aloneTakeTheDutiesOfAProcess() {
+            only(ROOT + "process", "process", "node", "metadata", "client.mount", "cli..");
+        }
+
         @Test
         void aloneReadConfiguration() {
             check(
@@ -394,6 +423,8 @@ final class ArchitectureTest {
                     noClasses()
                             .that()
                             .resideOutsideOfPackages(packagesAnd(ROOT + "config..", ROOTS))
+                            .and()
+                            .resideOutsideOfPackage(ROOT + "process")
                             .should()
                             .accessTargetWhere(call(System.class, "getenv", "getProperty")));
         }
@@ -447,6 +478,26 @@ final class ArchitectureTest {
                         .should()
                         .dependOnClassesThat(others));
     }
+
+    /** Below {@code parent}, the package {@code name} uses itself and {@code others}, no other. */
+    private static void usesSiblings(String parent, String name, String... others) {
+        String prefix = ROOT + parent + ".";
+        String[] allowed = Stream.of(others).map(other -> prefix + other).toArray(String[]::new);
+        var forbidden =
+                resideInAPackage(prefix + ".")
+                        .and(not(resideInAnyPackage(packagesAnd(prefix + name, allowed))));
+        check(noClasses().that().resideInAPackage(prefix + name).should().dependOnClassesThat(forbidden));
+    }
+
+        private static void only(String library, String... homes) {
+            check(
+                    noClasses()
+                            .that()
+                            .resideOutsideOfPackages(packagesAnd(ROOT + "it..", homes))
+                            .should()
+                            .dependOnClassesThat()
+                            .resideInAPackage(library));
+        }
 
     private static void check(ArchRule rule) {
         rule.allowEmptyShould(true).check(CLASSES);

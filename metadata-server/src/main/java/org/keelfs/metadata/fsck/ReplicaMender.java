@@ -7,7 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.fsck.Finding.Kind;
-import org.keelfs.metadata.heal.NodeTable;
+import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 
 /** Orders repairs of bad replicas, and checks the result. Confined to the check's thread. */

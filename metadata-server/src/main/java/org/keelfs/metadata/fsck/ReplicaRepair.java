@@ -6,9 +6,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.fsck.Replica.State;
+import org.keelfs.metadata.heal.Reseal;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.Placement;
-import org.keelfs.metadata.repair.Reseal;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 

@@ -1,5 +1,7 @@
-/** Registration and state of the storage nodes, and counts of their replicas. */
+/** Brings chunks back to full replication. */
+@CheckReturnValue
 @NullMarked
 package org.keelfs.metadata.heal;
 
+import com.google.errorprone.annotations.CheckReturnValue;
 import org.jspecify.annotations.NullMarked;

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileType;

@@ -1,8 +1,0 @@
-package org.keelfs.config;
-
-/** The version of this program. */
-public final class Release {
-    public static final String VERSION = "0.1.0-SNAPSHOT";
-
-    private Release() {}
-}

@@ -1,0 +1,222 @@
+package org.keelfs.process;
+
+import static java.lang.foreign.ValueLayout.ADDRESS;
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+
+import java.io.IOException;
+import java.lang.foreign.Arena;
+import java.lang.foreign.FunctionDescriptor;
+import java.lang.foreign.Linker;
+import java.lang.foreign.MemoryLayout;
+import java.lang.foreign.MemorySegment;
+import java.lang.invoke.MethodHandle;
+import java.lang.reflect.Proxy;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The Unix daemon's duties of every long-running process of Keelfs. The process's files are
+ * private. SIGHUP makes it open a new log file and read a new certificate.
+ */
+public final class DaemonProcess {
+    private static final Logger LOG = LoggerFactory.getLogger(DaemonProcess.class);
+
+    private static final int PRIVATE_UMASK = 077;
+    private static final int STANDARD_OUTPUT = 1;
+    private static final int STANDARD_ERROR = 2;
+
+    /** Of signal(2). */
+    private static final int SIGHUP = 1;
+
+    private static final MemorySegment SIG_DFL = MemorySegment.NULL;
+
+    /** O_WRONLY and O_APPEND of Linux. */
+    private static final int APPEND = 01 | 02000;
+
+    /** Of Linux, for sockets. */
+    private static final int AF_UNIX = 1;
+
+    private static final int SOCK_DGRAM = 2;
+    private static final int SOCK_CLOEXEC = 02000000;
+
+    private DaemonProcess() {}
+
+    /** An action that fails with a message of one line. */
+    @FunctionalInterface
+    public interface Renewal {
+        /** Reads files that may have been replaced. */
+        void run() throws IOException;
+    }
+
+    /**
+     * Makes this process a daemon. Files that it creates from now on are readable by their owner
+     * only.
+     *
+     * @param store directory of the process; made private if it exists
+     */
+    public static void start(Path store) {
+        int _ = call("umask", PRIVATE_UMASK);
+        if (Files.isDirectory(store)) {
+            try {
+                Files.setPosixFilePermissions(store, PosixFilePermissions.fromString("rwx------"));
+            } catch (IOException e) {
+                LOG.warn("Other users may be able to read {}: {}", store, e.toString());
+            }
+        }
+    }
+
+    /**
+     * Handles SIGHUP from now on: opens the log file again, if standard error is a file, and then
+     * runs {@code renewal}. A failure is logged and changes nothing.
+     */
+    public static void onHangUp(Renewal renewal) {
+        Path log = fileBehind(STANDARD_ERROR);
+        boolean both = log != null && log.equals(fileBehind(STANDARD_OUTPUT));
+        handle(
+                () -> {
+                    try {
+                        if (log != null) {
+                            reopen(log, both);
+                        }
+                        renewal.run();
+                        LOG.info("SIGHUP: this is the new log file");
+                    } catch (IOException | RuntimeException e) {
+                        LOG.error("SIGHUP: nothing changes: {}", e.getMessage());
+                    }
+                });
+    }
+
+    /**
+     * The present name of the file, before a rotation renames it. Null for a terminal or a pipe.
+     */
+    private static @Nullable Path fileBehind(int descriptor) {
+        try {
+            Path file = Path.of("/proc/self/fd/" + descriptor).toRealPath();
+            return Files.isRegularFile(file) ? file : null;
+        } catch (IOException e) {
+            return null;
+        }
+    }
+
+    private static void reopen(Path log, boolean both) throws IOException {
+        Files.newOutputStream(log, StandardOpenOption.CREATE, StandardOpenOption.APPEND).close();
+        int file;
+        try (Arena arena = Arena.ofConfined()) {
+            file = call("open", arena.allocateFrom(log.toString()), APPEND);
+        }
+        if (file < 0) {
+            throw new IOException("cannot open " + log);
+        }
+        int _ = call("dup2", file, STANDARD_ERROR);
+        if (both) {
+            int _ = call("dup2", file, STANDARD_OUTPUT);
+        }
+        int _ = call("close", file);
+    }
+
+    /**
+     * Calls a function of the C library that returns an int.
+     *
+     * @param arguments of the types Integer, Long and MemorySegment
+     */
+    @SuppressWarnings("restricted") // The JDK has no method for these system calls.
+    private static int call(String name, Object... arguments) {
+        MemoryLayout[] types =
+                Stream.of(arguments).map(DaemonProcess::typeOf).toArray(MemoryLayout[]::new);
+        Linker linker = Linker.nativeLinker();
+        MethodHandle function =
+                linker.downcallHandle(
+                        linker.defaultLookup().findOrThrow(name),
+                        FunctionDescriptor.of(JAVA_INT, types));
+        try {
+            return (int) function.invokeWithArguments(arguments);
+        } catch (Throwable e) {
+            throw new IllegalStateException(name, e);
+        }
+    }
+
+    private static MemoryLayout typeOf(Object argument) {
+        return switch (argument) {
+            case MemorySegment _ -> ADDRESS;
+            case Long _ -> JAVA_LONG;
+            default -> JAVA_INT;
+        };
+    }
+
+    /**
+     * Tells systemd that this process is ready, as a unit of {@code Type=notify} does
+     * (sd_notify(3)). Does nothing when systemd did not start the process.
+     */
+    public static void ready() {
+        tellSystemd("READY=1");
+    }
+
+    /**
+     * Tells the watchdog of systemd that this process still works. Call this more often than twice
+     * in {@code WatchdogSec} of its unit.
+     */
+    public static void alive() {
+        tellSystemd("WATCHDOG=1");
+    }
+
+    private static void tellSystemd(String state) {
+        String address = System.getenv("NOTIFY_SOCKET");
+        if (address == null) {
+            return;
+        }
+        byte[] path = address.getBytes(StandardCharsets.UTF_8);
+        if (path[0] == '@') {
+            path[0] = 0; // A name of the abstract namespace (unix(7)).
+        }
+        try (Arena arena = Arena.ofConfined()) {
+            int socket = call("socket", AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+            MemorySegment to = arena.allocate(2L + path.length);
+            to.set(JAVA_SHORT, 0, (short) AF_UNIX);
+            MemorySegment.copy(path, 0, to, JAVA_BYTE, 2, path.length);
+            byte[] text = state.getBytes(StandardCharsets.US_ASCII);
+            MemorySegment from = arena.allocateFrom(JAVA_BYTE, text);
+            int _ = call("sendto", socket, from, (long) text.length, 0, to, (int) to.byteSize());
+            int _ = call("close", socket);
+        }
+    }
+
+    /**
+     * By reflection: every JDK has the class (module jdk.unsupported), but the compiler always
+     * warns of its package.
+     */
+    private static void handle(Runnable onSignal) {
+        // The JVM installs no handler while the signal is ignored, as it is after nohup(1).
+        int _ = call("signal", SIGHUP, SIG_DFL);
+
+        try {
+            Class<?> signal = Class.forName("sun.misc.Signal");
+            Class<?> handler = Class.forName("sun.misc.SignalHandler");
+            Object proxy =
+                    Proxy.newProxyInstance(
+                            DaemonProcess.class.getClassLoader(),
+                            new Class<?>[] {handler},
+                            (_, _, _) -> {
+                                onSignal.run();
+                                return null;
+                            });
+            var _ =
+                    signal.getMethod("handle", signal, handler)
+                            .invoke(
+                                    null,
+                                    signal.getConstructor(String.class).newInstance("HUP"),
+                                    proxy);
+        } catch (ReflectiveOperationException | IllegalArgumentException e) {
+            LOG.warn("SIGHUP cannot be handled and ends this process: {}", e.toString());
+        }
+    }
+}

@@ -1,0 +1,258 @@
+package org.keelfs.cli.admin;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.config.TlsFiles;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.DashboardReply;
+import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.FsckReply;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import org.keelfs.wire.proto.MetadataProto.HealReply;
+import org.keelfs.wire.proto.MetadataProto.HealRequest;
+import org.keelfs.wire.proto.MetadataProto.InviteReply;
+import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.RevokeReply;
+import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+
+/** Calls of an administrator to the metadata server, one at a time. */
+public final class AdminConnection implements AutoCloseable {
+    private static final long CALL_TIMEOUT_MS = 10_000;
+
+    /** Timeout for calls that count all chunks. 10 million chunks take a minute. */
+    private static final long COUNT_TIMEOUT_MS = 600_000;
+
+    /** Pause between attempts while a server starts. */
+    private static final long RETRY_MS = 100;
+
+    private static final int COUNTED_LOOKS = 100;
+
+    private final RpcTransport transport;
+    private final RpcClient server;
+    private final String host;
+
+    public AdminConnection(AdminConfig config) throws IOException {
+        transport =
+                new RpcTransport(
+                        TlsFiles.load(
+                                config.ca(), config.cert(), config.key(), Role.ADMIN, Role.CLIENT),
+                        RpcConfig.DEFAULT);
+        host = config.metadataHost();
+        server = transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
+    }
+
+    public StatusReply status() throws InterruptedException {
+        return call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+    }
+
+    /** The first count of the chunks ends some time after the server's start: waits for that. */
+    StatusReply countedStatus() throws InterruptedException {
+        StatusReply status = status();
+        for (int i = 0; i < COUNTED_LOOKS && !status.getCounted(); i++) {
+            pause();
+            status = status();
+        }
+        return status;
+    }
+
+    /** Throws if the answer is an error. */
+    VolumeReply volume(VolumeRequest request) throws InterruptedException {
+        VolumeReply reply = call(RpcMethod.VOLUME, request, VolumeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** The server counts all chunks before it answers. */
+    NodeReply removeNode(RemoveNodeRequest request) throws InterruptedException {
+        var reply =
+                call(server, RpcMethod.REMOVE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** The server counts the node's chunks before it answers. */
+    NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
+        var reply =
+                call(server, RpcMethod.CHANGE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** Host of the metadata server. */
+    String host() {
+        return host;
+    }
+
+    DashboardReply dashboard() throws InterruptedException {
+        var request = DashboardRequest.getDefaultInstance();
+        return call(RpcMethod.DASHBOARD, request, DashboardReply.parser());
+    }
+
+    /**
+     * Fetches the diagnosis of the metadata server or of one mount, a ZIP file.
+     *
+     * @param session of the mount; 0: the server
+     */
+    byte[] diagnose(long session) throws InterruptedException {
+        return diagnose(server, session);
+    }
+
+    /** The same of a storage node. */
+    byte[] diagnose(NodeStatus node) throws InterruptedException {
+        try (var connection =
+                transport.connectToNode(node.getName(), node.getHost(), node.getPort(), 1)) {
+            return diagnose(connection, 0);
+        }
+    }
+
+    private static byte[] diagnose(RpcClient from, long session) throws InterruptedException {
+        var request = DiagnoseRequest.newBuilder().setSession(session).build();
+        return call(from, RpcMethod.DIAGNOSE, request, CALL_TIMEOUT_MS, DiagnoseReply.parser())
+                .getZip()
+                .toByteArray();
+    }
+
+    void heal(HealRequest request) throws InterruptedException {
+        call(RpcMethod.HEAL, request, HealReply.parser());
+    }
+
+    public InviteReply invite(InviteRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.INVITE, request, InviteReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    public void revoke(String name, boolean force) throws InterruptedException {
+        var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
+        var reply = call(RpcMethod.REVOKE, request, RevokeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+    }
+
+    /** All certificates that the server knows, by name. */
+    public List<CertificateStatus> certificates() throws InterruptedException {
+        List<CertificateStatus> all = new ArrayList<>();
+        CertificatesReply page;
+        do {
+            String after = all.isEmpty() ? "" : all.getLast().getName();
+            var request = CertificatesRequest.newBuilder().setAfter(after).build();
+            page = call(RpcMethod.CERTIFICATES, request, CertificatesReply.parser());
+            all.addAll(page.getCertificatesList());
+        } while (page.getCertificatesCount() > 0);
+        return all;
+    }
+
+    /** Begins a check, or asks how far it is. */
+    FsckReply fsck(FsckRequest request) throws InterruptedException {
+        return call(RpcMethod.FSCK, request, FsckReply.parser());
+    }
+
+    private static void check(int number, String message) {
+        if (number != 0) {
+            Errno errno = Errno.of(number);
+            throw new FsException(errno, message.isEmpty() ? errno.name() : message);
+        }
+    }
+
+    /** Waits until the server answers. Throws the last failure when the time is over. */
+    StatusReply awaitStatus(long timeoutMs) throws InterruptedException {
+        return awaitStatus(timeoutMs, () -> {});
+    }
+
+    /**
+     * The same for a server that was just started.
+     *
+     * @param check throws when the server has ended
+     */
+    public StatusReply awaitStatus(long timeoutMs, Runnable check) throws InterruptedException {
+        long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
+        while (true) {
+            try {
+                return status();
+            } catch (RpcException e) {
+                if (!mayBeStarting(e) || System.nanoTime() > deadlineNs) {
+                    throw e;
+                }
+            }
+            check.run();
+            pause();
+        }
+    }
+
+    /** Whether a server that still starts would fail a call in this way. */
+    public static boolean mayBeStarting(RpcException failure) {
+        return switch (failure.status()) {
+            case UNREACHABLE, DEADLINE, BUSY -> true;
+            default -> false;
+        };
+    }
+
+    public static void pause() throws InterruptedException {
+        java.util.concurrent.TimeUnit.MILLISECONDS.sleep(RETRY_MS);
+    }
+
+    private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
+            throws InterruptedException {
+        // A server that has just started answers BUSY to orders until its nodes have registered.
+        long deadlineNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+        while (true) {
+            try {
+                return call(server, method, body, CALL_TIMEOUT_MS, parser);
+            } catch (RpcException e) {
+                if (e.status() != RpcStatus.BUSY || System.nanoTime() - deadlineNs > 0) {
+                    throw e;
+                }
+            }
+            pause();
+        }
+    }
+
+    private static <M extends MessageLite> M call(
+            RpcClient to, RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
+            throws InterruptedException {
+        RpcReply reply;
+        try {
+            reply = to.call(method, body, timeoutMs).get();
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof RpcException failure) {
+                throw failure;
+            }
+            throw new IllegalStateException(e);
+        }
+        try {
+            return reply.decode(parser);
+        } finally {
+            reply.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        transport.close();
+    }
+}

@@ -1,0 +1,35 @@
+package org.keelfs.cli.admin;
+
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.Places;
+import org.keelfs.config.ConfigFile;
+import picocli.CommandLine.Option;
+
+/** Options of commands that call the metadata server as an administrator. */
+public final class AdminOptions {
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            description = {
+                "A directory that scripts/up or `keelfs cluster` made;",
+                "default: /etc/keelfs, or ./run in a checkout."
+            })
+    @Nullable Path dir;
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description = "Where the cluster is; default: admin.yaml of that directory.")
+    @Nullable Path config;
+
+    Places places() {
+        return Places.of(dir);
+    }
+
+    /** A connection to the metadata server. It connects with the first call. */
+    public AdminConnection connect() throws Exception {
+        Path file = config == null ? places().admin() : config;
+        return new AdminConnection(ConfigFile.load(file, AdminConfig.class));
+    }
+}

@@ -1,0 +1,52 @@
+package org.keelfs.cli.admin;
+
+import java.util.concurrent.Callable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.wire.proto.MetadataProto.DashboardReply;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The command {@code keelfs dashboard}. */
+@Command(
+        name = "dashboard",
+        description = {
+            "Prints a link to the dashboard of the cluster.",
+            "The link works once, within ten minutes. The login ends after 12 hours.",
+            "The browser does not know the cluster's authority: import pki/ca.crt, or accept the certificate."
+        })
+public final class DashboardCommand implements Callable<Integer> {
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Option(
+            names = "--metrics",
+            description = "Print a configuration for Prometheus instead, with its token.")
+    boolean metrics;
+
+    @Override
+    public Integer call() throws Exception {
+        try (var server = admin.connect()) {
+            DashboardReply reply = server.dashboard();
+            String address = Endpoints.of(server.host(), reply.getPort());
+            if (!metrics) {
+                System.out.println("https://" + address + "/login?token=" + reply.getToken());
+            } else {
+                System.out.printf(
+                        """
+                        scrape_configs:
+                          - job_name: keelfs
+                            scheme: https
+                            authorization:
+                              credentials: %s
+                            tls_config:
+                              insecure_skip_verify: true # or ca_file: a copy of pki/ca.crt
+                            static_configs:
+                              - targets: ["%s"]
+                        """,
+                        reply.getMetricsToken(), address);
+            }
+            return ExitCode.OK;
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package org.keelfs.cli.admin;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.wire.proto.MetadataProto.FsckFinding;
+import org.keelfs.wire.proto.MetadataProto.FsckReply;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The command {@code keelfs fsck}. */
+@Command(
+        name = "fsck",
+        description = {
+            "Checks names, chunks and replicas against each other while programs go on.",
+            "Changes nothing without --repair.",
+            "Ends with exit code 8 when something is left that is wrong.",
+            "It may be interrupted and run again."
+        })
+public final class FsckCommand implements Callable<Integer> {
+    @Spec @Nullable CommandSpec spec;
+
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Option(
+            names = "--repair",
+            description = {
+                "Repair what can be repaired without a loss.",
+                "Files without a name get one in lost+found."
+            })
+    boolean repair;
+
+    @Option(
+            names = "--from-one-replica",
+            description = {
+                "Also open chunks that have lost most of their replicas for good, from what is left.",
+                "That includes stores that are older copies.",
+                "The last writes to these files may be lost. Only with --repair."
+            })
+    boolean fromOneReplica;
+
+    @Option(names = "--json", description = "Print one JSON object at the end.")
+    boolean json;
+
+    /**
+     * @param path empty: of no file
+     */
+    private record FindingLine(String kind, String path, String detail, boolean repaired) {}
+
+    private record Result(long left, long orphans, List<FindingLine> findings) {}
+
+    @Override
+    public Integer call() throws Exception {
+        if (fromOneReplica && !repair && spec != null) {
+            throw new ParameterException(
+                    spec.commandLine(), "--from-one-replica needs --repair as well");
+        }
+        var request = FsckRequest.newBuilder().setRepair(repair).setFromOneReplica(fromOneReplica);
+        int found = 0;
+        var findings = new ArrayList<FindingLine>();
+        var line = new TerminalLine();
+        try (var server = admin.connect()) {
+            FsckReply reply = server.fsck(request.build());
+            while (true) {
+                found += reply.getFindingsCount();
+                line.show("");
+                for (FsckFinding each : reply.getFindingsList()) {
+                    if (json) {
+                        findings.add(
+                                new FindingLine(
+                                        each.getKind(),
+                                        each.getPath(),
+                                        each.getDetail(),
+                                        each.getRepaired()));
+                    } else {
+                        print(each);
+                    }
+                }
+                if (reply.getDone()) {
+                    break;
+                }
+                line.show(reply.getRows(), reply.getRowsMax(), reply.getDoing());
+                AdminConnection.pause();
+                reply = server.fsck(request.setRun(reply.getRun()).setAfter(found).build());
+            }
+            if (!reply.getFailed().isEmpty()) {
+                throw new CliException(ExitCode.FAILURE, reply.getFailed());
+            }
+            if (json) {
+                JsonOutput.print(new Result(reply.getLeft(), reply.getOrphans(), findings));
+            } else {
+                System.out.println(summary(reply, found));
+            }
+            return reply.getLeft() == 0 ? ExitCode.OK : ExitCode.UNHEALTHY;
+        }
+    }
+
+    private static String summary(FsckReply reply, int found) {
+        String orphans =
+                reply.getOrphans() == 0
+                        ? ""
+                        : "; nodes dropped %,d replicas that no file needs"
+                                .formatted(reply.getOrphans());
+        if (reply.getLeft() > 0) {
+            return "%,d problems are left%s".formatted(reply.getLeft(), orphans);
+        }
+        return (found == 0 ? "clean" : "clean: %,d problems are repaired".formatted(found))
+                + orphans;
+    }
+
+    private static void print(FsckFinding finding) {
+        String path = finding.getPath().isEmpty() ? "-" : Printable.of(finding.getPath());
+        System.out.printf(
+                "%s %s %s: %s%n",
+                finding.getRepaired() ? "repaired" : "left",
+                finding.getKind(),
+                path,
+                Printable.of(finding.getDetail()));
+    }
+}

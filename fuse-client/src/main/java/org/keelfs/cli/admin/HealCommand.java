@@ -1,0 +1,116 @@
+package org.keelfs.cli.admin;
+
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.report.ClusterHealth;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MetadataProto.HealRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+import picocli.CommandLine.TypeConversionException;
+
+/** The command {@code keelfs heal}. */
+@Command(
+        name = "heal",
+        description = {
+            "Shows, pauses and limits the copying of chunks to other storage nodes.",
+            "Without a command it only changes the limit."
+        },
+        subcommands = {HealCommand.Status.class, HealCommand.Pause.class, HealCommand.Resume.class})
+public final class HealCommand implements Callable<Integer> {
+    @Spec @Nullable CommandSpec spec;
+
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Option(
+            names = "--rate",
+            paramLabel = "BYTES",
+            converter = Rate.class,
+            description = "Bytes per second that each node copies at most, as 200M or 1G.")
+    long rate;
+
+    @Override
+    public Integer call() throws Exception {
+        if (rate == 0 && spec != null) {
+            throw new ParameterException(spec.commandLine(), "a command or --rate is missing");
+        }
+        return set(admin, HealRequest.newBuilder().setBytesPerSecond(rate));
+    }
+
+    private static int set(AdminOptions admin, HealRequest.Builder request) throws Exception {
+        try (var server = admin.connect()) {
+            server.heal(request.build());
+        }
+        return ExitCode.OK;
+    }
+
+    /** A number of bytes with an optional unit K, M or G of 2^10, 2^20 or 2^30. */
+    static final class Rate implements ITypeConverter<Long> {
+        private static final String UNITS = "KMG";
+
+        @Override
+        public Long convert(String text) {
+            if (!text.matches("[1-9][0-9]{0,8}[KMGkmg]?")) {
+                throw new TypeConversionException("'" + text + "' is no rate such as 200M");
+            }
+            int unit = UNITS.indexOf(text.substring(text.length() - 1).toUpperCase(Locale.ROOT));
+            String digits = unit < 0 ? text : text.substring(0, text.length() - 1);
+            return Long.parseLong(digits) << (10 * (unit + 1));
+        }
+    }
+
+    @Command(
+            name = "status",
+            description = {
+                "Says what is being copied. Ends with exit code 8 when some chunks miss replicas."
+            })
+    static final class Status implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                var status = server.countedStatus();
+                var health = new ClusterHealth(status);
+                System.out.println(health.replicas());
+                System.out.printf(
+                        "%s; %,d chunks (%s) done, %d on their way, at most %s/s for each node%n",
+                        status.getHealingMs() == 0 ? "nothing has to move" : health.healing(),
+                        status.getHealedChunks(),
+                        Units.bytes(status.getHealedBytes()),
+                        status.getHealingChunks(),
+                        Units.bytes(status.getHealingBytesPerSecond()));
+                return health.isReplicated() ? ExitCode.OK : ExitCode.UNHEALTHY;
+            }
+        }
+    }
+
+    @Command(
+            name = "pause",
+            description = "Begins no more copies until `resume`, also after a restart.")
+    static final class Pause implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Override
+        public Integer call() throws Exception {
+            return set(admin, HealRequest.newBuilder().setPause(true));
+        }
+    }
+
+    @Command(name = "resume", description = "Ends a pause.")
+    static final class Resume implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Override
+        public Integer call() throws Exception {
+            return set(admin, HealRequest.newBuilder().setResume(true));
+        }
+    }
+}

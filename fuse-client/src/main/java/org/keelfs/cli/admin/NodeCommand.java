@@ -1,0 +1,277 @@
+package org.keelfs.cli.admin;
+
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.report.ClusterReport;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.NodeDuty;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+import picocli.CommandLine.TypeConversionException;
+
+/** The command {@code keelfs node}. */
+@Command(
+        name = "node",
+        description = "Shows, empties, replaces and removes storage nodes.",
+        subcommands = {
+            NodeCommand.ListAll.class,
+            NodeCommand.Drain.class,
+            NodeCommand.Replace.class,
+            NodeCommand.Maintenance.class,
+            NodeCommand.Remove.class
+        })
+public final class NodeCommand {
+    /** Which node. */
+    static final class Target {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Parameters(index = "0", arity = "0..1", paramLabel = "NODE", description = "Its name.")
+        String node = "";
+
+        @Option(
+                names = "--id",
+                paramLabel = "N",
+                description = "Its ID in `status`, instead of the name.")
+        int id;
+
+        private void check() {
+            if (id < 0 || node.isEmpty() == (id == 0)) {
+                throw new CliException(ExitCode.USAGE, "give either the name of a node or --id N");
+            }
+        }
+
+        private ChangeNodeRequest.Builder change(NodeDuty duty) {
+            check();
+            return ChangeNodeRequest.newBuilder().setNode(node).setId(id).setDuty(duty);
+        }
+    }
+
+    private static String name(NodeReply node) {
+        return "node %d (%s)".formatted(node.getNode(), node.getName());
+    }
+
+    private static int say(String line) {
+        System.out.println(line);
+        return ExitCode.OK;
+    }
+
+    /** Changes a node that is not emptied by this. */
+    private static NodeReply change(Target target, ChangeNodeRequest.Builder request)
+            throws Exception {
+        try (var server = target.admin.connect()) {
+            return server.changeNode(request.build());
+        }
+    }
+
+    @Command(name = "list", description = "Lists the storage nodes with their states.")
+    static final class ListAll implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                var status = server.status();
+                if (json) {
+                    JsonOutput.print(ClusterReport.nodes(status));
+                } else {
+                    StatusCommand.printNodes(status);
+                }
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "drain",
+            description = {
+                "Moves all chunks of a storage node to other nodes, and waits for that.",
+                "The node serves meanwhile. It may be interrupted and run again.",
+                "Refused if no other node can take the chunks."
+            })
+    static final class Drain implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Option(names = "--stop", description = "The node keeps what it has, and gets new chunks.")
+        boolean stop;
+
+        @Override
+        public Integer call() throws Exception {
+            if (stop) {
+                var reply = change(target, target.change(NodeDuty.SERVES));
+                return say(name(reply) + " gets chunks again");
+            }
+            return say(name(empty(target, target.change(NodeDuty.DRAINED))) + " is empty");
+        }
+    }
+
+    @Command(
+            name = "replace",
+            description = {
+                "Moves all chunks of a storage node to another one, and waits for that.",
+                "The old node may be dead. A chunk that the new one has already goes elsewhere."
+            })
+    static final class Replace implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Parameters(
+                index = "1",
+                arity = "0..1",
+                paramLabel = "BY",
+                description = "The name of the new node.")
+        String replacement = "";
+
+        @Override
+        public Integer call() throws Exception {
+            if (target.id != 0 && replacement.isEmpty()) { // The only name is that of the new node.
+                replacement = target.node;
+                target.node = "";
+            }
+            if (replacement.isEmpty()) { // The server would only empty the old node.
+                throw new CliException(
+                        ExitCode.USAGE, "the name of the new node is missing or empty");
+            }
+            var request = target.change(NodeDuty.DRAINED).setReplacement(replacement);
+            return say(name(empty(target, request)) + " is empty: `node remove` forgets it");
+        }
+    }
+
+    /** Pause between two looks, and at least this long between two lines. */
+    private static final long LOOK_MS = 1_000;
+
+    /** Waits until a node that is drained has no chunk left, and shows the progress. */
+    private static NodeReply empty(Target target, ChangeNodeRequest.Builder request)
+            throws Exception {
+        var line = new TerminalLine();
+        try (var server = target.admin.connect()) {
+            var reply = server.changeNode(request.build());
+            long total = reply.getChunks();
+            String shown = "";
+            while (reply.getChunks() > 0) {
+                long left = reply.getChunks();
+                String text =
+                        "%s: %,d chunks left%s"
+                                .formatted(
+                                        name(reply),
+                                        left,
+                                        reply.getMessage().isEmpty()
+                                                ? ""
+                                                : "; " + reply.getMessage());
+                line.show(total - left, total, text);
+                if (!line.isShown() && !text.equals(shown)) {
+                    System.err.println(text);
+                    shown = text;
+                }
+                TimeUnit.MILLISECONDS.sleep(LOOK_MS);
+                // Only ask for progress. To repeat the order would undo a `drain --stop` of another
+                // administrator.
+                reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());
+            }
+            line.end(TerminalLine.bar(total, total) + " " + name(reply) + ": no chunk left");
+            return reply;
+        }
+    }
+
+    @Command(
+            name = "maintenance",
+            description = {
+                "Announces that a storage node is switched off for a while.",
+                "Its chunks stay there, and no other node gets them before that time is over.",
+                "Refused while some would lose their majority."
+            })
+    static final class Maintenance implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Option(
+                names = "--for",
+                paramLabel = "TIME",
+                defaultValue = "1h",
+                converter = Time.class,
+                description = "For how long, as 90s, 30m, 2h or 1d; default: ${DEFAULT-VALUE}.")
+        Duration time = Duration.ofHours(1);
+
+        @Option(names = "--stop", description = "The maintenance is over.")
+        boolean stop;
+
+        @Option(
+                names = "--force",
+                description = "Also if chunks cannot be used meanwhile, or a drain ends.")
+        boolean force;
+
+        @Override
+        public Integer call() throws Exception {
+            if (stop) {
+                var reply = change(target, target.change(NodeDuty.SERVES));
+                return say(name(reply) + " serves as usual");
+            }
+            var request =
+                    target.change(NodeDuty.MAINTAINED)
+                            .setMaintenanceMs(time.toMillis())
+                            .setForce(force);
+            var reply = change(target, request);
+            return say(
+                    "%s may be away for %s; its %,d chunks stay there"
+                            .formatted(name(reply), Units.time(time), reply.getChunks()));
+        }
+    }
+
+    /** A number with a unit s, m, h or d. */
+    static final class Time implements ITypeConverter<Duration> {
+        @Override
+        public Duration convert(String text) {
+            if (!text.matches("[1-9][0-9]{0,5}[smhd]")) {
+                throw new TypeConversionException("'" + text + "' is no time such as 30m");
+            }
+            long number = Long.parseLong(text.substring(0, text.length() - 1));
+            return switch (text.charAt(text.length() - 1)) {
+                case 's' -> Duration.ofSeconds(number);
+                case 'm' -> Duration.ofMinutes(number);
+                case 'h' -> Duration.ofHours(number);
+                default -> Duration.ofDays(number);
+            };
+        }
+    }
+
+    @Command(
+            name = "remove",
+            description = {
+                "Removes a storage node whose store will never come back.",
+                "Its chunks get other nodes. Refused while some would lose their majority,",
+                "or if too few nodes would be left for new files."
+            })
+    static final class Remove implements Callable<Integer> {
+        @Mixin Target target = new Target();
+
+        @Option(names = "--force", description = "Remove it even if chunks are lost by it.")
+        boolean force;
+
+        @Override
+        public Integer call() throws Exception {
+            target.check();
+            var request =
+                    RemoveNodeRequest.newBuilder()
+                            .setNode(target.node)
+                            .setId(target.id)
+                            .setForce(force);
+            try (var server = target.admin.connect()) {
+                var removed = server.removeNode(request.build());
+                return say(
+                        "%s is removed; %,d chunks had a replica there"
+                                .formatted(name(removed), removed.getChunks()));
+            }
+        }
+    }
+}

@@ -1,0 +1,124 @@
+package org.keelfs.cli.admin;
+
+import java.util.concurrent.Callable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.report.ClusterHealth;
+import org.keelfs.report.ClusterReport;
+import org.keelfs.report.Units;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The command {@code keelfs status}. */
+@Command(
+        name = "status",
+        description = {
+            "Says whether the cluster is healthy, and shows the storage nodes and all problems.",
+            "Healthy: data is safe, new data can be written, and nothing needs a person.",
+            "Ends with exit code 8 otherwise."
+        })
+public final class StatusCommand implements Callable<Integer> {
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Option(
+            names = "--wait-nodes",
+            paramLabel = "N",
+            defaultValue = "0",
+            description = "Wait until so many storage nodes are alive.")
+    int waitNodes;
+
+    @Option(
+            names = "--heard",
+            description = "Of these count only nodes heard from since this command began.")
+    boolean heard;
+
+    @Option(
+            names = "--timeout",
+            paramLabel = "SECONDS",
+            defaultValue = "0",
+            description = "How long to wait for the servers; default: not at all.")
+    int timeoutSeconds;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    boolean json;
+
+    @Override
+    public Integer call() throws Exception {
+        long startNs = System.nanoTime();
+        long deadlineNs = startNs + timeoutSeconds * 1_000_000_000L;
+        try (var server = admin.connect()) {
+            StatusReply status = server.awaitStatus(timeoutSeconds * 1_000L);
+            while (seen(status, startNs) < waitNodes) {
+                if (System.nanoTime() > deadlineNs) {
+                    throw new CliException(
+                            ExitCode.UNREACHABLE,
+                            seen(status, startNs)
+                                    + " of "
+                                    + waitNodes
+                                    + " storage nodes are alive");
+                }
+                AdminConnection.pause();
+                status = server.status();
+            }
+            status = server.countedStatus();
+            if (json) {
+                JsonOutput.print(ClusterReport.of(status));
+            } else {
+                print(status);
+            }
+            boolean well = waitNodes > 0 || new ClusterHealth(status).isHealthy();
+            return well ? ExitCode.OK : ExitCode.UNHEALTHY;
+        }
+    }
+
+    private long seen(StatusReply status, long startNs) {
+        return alive(status, heard ? (System.nanoTime() - startNs) / 1_000_000 : Long.MAX_VALUE);
+    }
+
+    /** Storage nodes that are alive, and that were heard from in this time. */
+    public static long alive(StatusReply status, long withinMs) {
+        return status.getNodesList().stream()
+                .filter(node -> node.getAlive() && node.getSilentMs() < withinMs)
+                .count();
+    }
+
+    private static void print(StatusReply status) {
+        var health = new ClusterHealth(status);
+        System.out.println(health.summary());
+        printNodes(status);
+        health.attention().stream().skip(1).forEach(System.out::println);
+        System.out.printf(
+                "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
+                status.getSessions(),
+                status.getInodes(),
+                status.getChunks(),
+                status.getGarbageChunks(),
+                status.getGarbageChunks() < MessageLimits.GARBAGE_COUNTED_MAX ? "" : " or more",
+                status.getLeases());
+    }
+
+    static void printNodes(StatusReply status) {
+        System.out.printf(
+                "%-4s %-12s %-21s %-10s %-16s %10s %10s %8s %12s%n",
+                "ID", "NODE", "ADDRESS", "RACK", "STATE", "FREE", "TOTAL", "CHUNKS", "LOAD");
+        for (NodeStatus node : status.getNodesList()) {
+            System.out.printf(
+                    "%-4d %-12s %-21s %-10s %-16s %10s %10s %8d %12s%n",
+                    node.getNode(),
+                    node.getName(),
+                    Endpoints.of(node.getHost(), node.getPort()),
+                    node.getRack().isEmpty() ? "-" : node.getRack(),
+                    ClusterHealth.state(node),
+                    Units.bytes(node.getFreeBytes()),
+                    Units.bytes(node.getTotalBytes()),
+                    node.getChunks(),
+                    Units.bytes(node.getBytesPerSecond()) + "/s");
+        }
+    }
+}

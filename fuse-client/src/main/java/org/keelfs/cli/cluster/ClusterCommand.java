@@ -1,0 +1,158 @@
+package org.keelfs.cli.cluster;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.host.ChildProcesses;
+import org.keelfs.cli.host.Part;
+import org.keelfs.cli.host.PartFiles;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.Services;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs cluster}. */
+@Command(
+        name = "cluster",
+        description = "Makes a cluster of machines: one command on each of them.",
+        subcommands = {
+            ClusterCreate.class,
+            ClusterInvite.class,
+            ClusterJoin.class,
+            ClusterCertificates.class,
+            ClusterCommand.Revoke.class,
+            ClusterCommand.Run.class
+        })
+public final class ClusterCommand {
+    /** Options of commands that set up servers on this machine. */
+    static final class Options {
+        @Option(
+                names = "--dir",
+                paramLabel = "DIR",
+                description =
+                        "Keeps everything in this directory; default: /etc/keelfs, /var/lib/keelfs"
+                                + " and /var/log/keelfs, or ./run in a checkout.")
+        @Nullable Path dir;
+
+        @Option(
+                names = "--foreground",
+                description = "Runs the servers in this process, without systemd, until Ctrl-C.")
+        boolean foreground;
+
+        @Option(
+                names = "--node",
+                paramLabel = "DIR",
+                description = "Runs a storage node on this disk, in DIR/keelfs; may be repeated.")
+        List<Path> disks = new ArrayList<>();
+
+        @Option(
+                names = "--rack",
+                paramLabel = "RACK",
+                defaultValue = "",
+                description = "What fails together with this machine.")
+        String rack = "";
+
+        PartFiles files() {
+            return new PartFiles(Places.of(dir));
+        }
+
+        Services services() {
+            Places places = Places.of(dir);
+            for (Path disk : disks) {
+                // The store is given to the user of the nodes, with all that is in it.
+                Path store = PartFiles.storeOn(disk);
+                if (!foreground
+                        && (store.startsWith(places.data()) || store.startsWith(places.conf()))) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "storage nodes have no access to "
+                                    + store
+                                    + ": take another directory");
+                }
+            }
+            return Services.choose(foreground, places);
+        }
+    }
+
+    /** Refuses disks that are not there, or have names that a unit of systemd cannot hold. */
+    static void requireDirectories(List<Path> disks) {
+        for (Path disk : disks) {
+            if (!disk.toString().matches("[^\\s\"\\\\%]+")) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "no spaces, quotes, backslashes or % in the name of a disk, please: "
+                                + disk);
+            }
+            if (!Files.isDirectory(disk)) {
+                throw new CliException(ExitCode.NOT_FOUND, "no such directory: " + disk);
+            }
+        }
+    }
+
+    @Command(
+            name = "revoke",
+            description = {
+                "Refuses the certificates of this name, everywhere within 10 s, and ends their connections.",
+                "Certificates that are issued for the name from now on are good."
+            })
+    static final class Revoke implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Parameters(
+                paramLabel = "NAME",
+                description = "Name in the certificate, as `keelfs cluster certificates` shows it.")
+        String name = "";
+
+        @Option(
+                names = "--force",
+                description =
+                        "Also takes a name that the server does not know, or that of the metadata"
+                                + " server.")
+        boolean force;
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                server.revoke(name, force);
+            }
+            System.err.println("refused from now on: all certificates that '" + name + "' has");
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "run",
+            description =
+                    "Runs the servers that are set up on this machine until Ctrl-C, for machines"
+                            + " without systemd.")
+    static final class Run implements Callable<Integer> {
+        @Option(
+                names = "--dir",
+                paramLabel = "DIR",
+                description = "The directory that `cluster create` or `join` got.")
+        @Nullable Path dir;
+
+        @Override
+        public Integer call() throws Exception {
+            Places places = Places.of(dir);
+            List<Part> parts = new PartFiles(places).parts();
+            if (parts.isEmpty()) {
+                throw new CliException(
+                        ExitCode.NOT_FOUND, "no servers are set up in " + places.conf());
+            }
+            try (Services services = new ChildProcesses(places.log())) {
+                services.start(parts);
+                services.run();
+            }
+            return ExitCode.OK;
+        }
+    }
+}

@@ -1,0 +1,195 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.PartFiles;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.Services;
+import org.keelfs.cli.host.ThisMachine;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.pki.KeyRequest;
+import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "create",
+        description = {
+            "Makes a cluster, with its metadata server and the volume \"main\" on this machine.",
+            "Prints the commands with which other machines join. What exists already stays as it is."
+        })
+final class ClusterCreate implements Callable<Integer> {
+    /** Time for a metadata server to start, which includes recovery. */
+    private static final long START_MS = 120_000;
+
+    @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
+
+    @Option(
+            names = "--name",
+            required = true,
+            paramLabel = "NAME",
+            description = "Name of the cluster.")
+    String name = "";
+
+    @Option(
+            names = "--host",
+            paramLabel = "ADDRESS",
+            description =
+                    "Address of this machine for others, IPv4 or IPv6; default: that of the default route.")
+    @Nullable String host;
+
+    @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            defaultValue = "" + PartFiles.METADATA_PORT,
+            description =
+                    "Port of the metadata server; the next one is for joining; default:"
+                            + " ${DEFAULT-VALUE}.")
+    int port;
+
+    @Option(
+            names = "--replicas",
+            paramLabel = "R",
+            defaultValue = "3",
+            description = "Storage nodes that keep each chunk; default: ${DEFAULT-VALUE}.")
+    int replicas;
+
+    @Option(
+            names = "--invite",
+            paramLabel = "N",
+            defaultValue = "1",
+            description =
+                    "Prints commands for so many machines that store; default: ${DEFAULT-VALUE}.")
+    int invitations;
+
+    @Option(
+            names = "--invite-clients",
+            paramLabel = "N",
+            defaultValue = "0",
+            description =
+                    "Then prints commands for so many machines that mount. Only these get the"
+                            + " password of the volume.")
+    int clients;
+
+    @Override
+    public Integer call() throws Exception {
+        if (!name.matches("[A-Za-z0-9][A-Za-z0-9._-]{0,63}")) {
+            throw new CliException(
+                    ExitCode.USAGE, "a cluster's name has letters, digits, '.', '-' and '_'");
+        }
+        if (port < 1
+                || port > 65_534
+                || replicas < 1
+                || replicas > 7
+                || invitations < 0
+                || clients < 0) {
+            throw new CliException(
+                    ExitCode.USAGE, "ports are 1 to 65534, replicas 1 to 7, invitations 0 or more");
+        }
+        if (host != null) {
+            host = ThisMachine.own(host);
+        }
+        ClusterCommand.requireDirectories(options.disks);
+        try (Services services = options.services()) {
+            PartFiles files = options.files();
+            files.prepare();
+            try (var _ = files.lock()) {
+                configure(files);
+                services.start(files.parts());
+                makeVolumeAndInvite(files.places(), services);
+            }
+            services.run();
+        }
+        return ExitCode.OK;
+    }
+
+    private void makeVolumeAndInvite(Places places, Services services)
+            throws IOException, InterruptedException {
+        var admin = ConfigFile.load(places.admin(), AdminConfig.class);
+        try (var server = new AdminConnection(admin)) {
+            var _ = server.awaitStatus(START_MS, services::check);
+            VolumeCommand.makeMain(server, replicas, places.password());
+            System.err.printf("the cluster %s is up, with the volume main%n", name);
+            ClusterInvite.print(server, admin, places, invitations, false);
+            try {
+                var _ = VolumeCommand.password(server, VolumeCommand.MAIN, places.password());
+            } catch (CliException e) {
+                // The servers need no password, and an administrator may keep it elsewhere.
+                System.err.println(e.getMessage());
+            }
+            ClusterInvite.print(server, admin, places, clients, true);
+        }
+    }
+
+    private void configure(PartFiles files) throws IOException {
+        Places places = files.places();
+        CertificateAuthority authority = authority(places.pki());
+        String address = host == null ? ThisMachine.address() : host;
+        var server = new PartFiles.Metadata(address, port);
+        issue(authority, "metadata1", Role.METADATA);
+        files.metadata(
+                address, port, "join-port: %d%ndashboard-port: %d".formatted(port + 1, port + 2));
+        issue(authority, "admin", Role.ADMIN);
+        files.admin(server);
+        String machine = ThisMachine.name();
+        for (Path disk : options.disks) {
+            if (files.nodeOn(disk) == null) {
+                String node = authority.freeName(machine + "-node", Set.of());
+                KeyRequest key = KeyRequest.create();
+                var issued = authority.issue(node, Role.NODE, List.of(), key.encoded());
+                var _ = files.keep(new TlsIdentity(authority.certificate(), issued, key.key()));
+                files.node(files.nextNode(), node, disk, address, options.rack, server);
+            }
+        }
+        issue(authority, machine + "-client1", Role.CLIENT);
+        files.client("client", VolumeCommand.MAIN, machine + "-client1", server, "");
+        List<String> parts = new ArrayList<>(List.of("metadata1", "admin", "client"));
+        parts.addAll(files.names("node"));
+        for (var expired : files.expired(parts).entrySet()) {
+            PemFile.write(expired.getKey(), authority.renew(expired.getValue()));
+            System.err.println("renewed " + expired.getKey());
+        }
+    }
+
+    private CertificateAuthority authority(Path directory) throws IOException {
+        if (!Files.exists(directory.resolve("ca.crt"))) {
+            return CertificateAuthority.create(directory, name);
+        }
+        if (!CertificateAuthority.exists(directory)) {
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "this machine belongs to a cluster, and the key of its authority is not in "
+                            + directory);
+        }
+        var authority = CertificateAuthority.load(directory);
+        String present = CertificateAuthority.clusterOf(authority.certificate());
+        if (!present.equals(name)) {
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "%s has the authority of another cluster: '%s'".formatted(directory, present));
+        }
+        return authority;
+    }
+
+    private static void issue(CertificateAuthority authority, String name, Role role)
+            throws IOException {
+        if (!authority.isIssued(name)) {
+            var _ = authority.issue(name, role, List.of());
+        }
+    }
+}

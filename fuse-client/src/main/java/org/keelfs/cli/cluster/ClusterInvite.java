@@ -1,0 +1,122 @@
+package org.keelfs.cli.cluster;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.join.JoinToken;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+@Command(
+        name = "invite",
+        description = {
+            "Prints the command with which another machine joins. Its token works once.",
+            "Only a token for a client carries the password of the volume. The servers cannot read it."
+        })
+final class ClusterInvite implements Callable<Integer> {
+    private static final int MINUTES = 60;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            description = "The directory that `cluster create` got.")
+    @Nullable Path dir;
+
+    @Option(
+            names = "--node",
+            description = "The machine may run storage nodes; the default without --client.")
+    boolean node;
+
+    @Option(names = "--client", description = "The machine may mount, and gets the password.")
+    boolean client;
+
+    @Option(
+            names = "--volume",
+            paramLabel = "VOLUME",
+            description =
+                    "A client may use this volume besides that of client.yaml; may be repeated. The"
+                            + " token carries no password for it.")
+    List<String> volumes = new ArrayList<>();
+
+    @Option(
+            names = "--minutes",
+            paramLabel = "N",
+            defaultValue = "" + MINUTES,
+            description = "How long the token is good; default: ${DEFAULT-VALUE}.")
+    int minutes = MINUTES;
+
+    @Override
+    public Integer call() throws Exception {
+        if (!client && !volumes.isEmpty()) {
+            throw new CliException(ExitCode.USAGE, "--volume needs --client");
+        }
+        Places places = Places.of(dir);
+        var admin = ConfigFile.load(places.admin(), AdminConfig.class);
+        try (var server = new AdminConnection(admin)) {
+            System.out.println(invite(server, admin, places));
+        }
+        return ExitCode.OK;
+    }
+
+    /**
+     * Prints the commands for several machines.
+     *
+     * @param clients whether the machines mount; else they store
+     */
+    static void print(
+            AdminConnection server, AdminConfig admin, Places places, int count, boolean clients)
+            throws IOException, InterruptedException {
+        if (count > 0) {
+            System.err.printf(
+                    "On each machine that %s, run one of these within %d minutes, with %s:%n",
+                    clients ? "mounts" : "stores",
+                    MINUTES,
+                    clients ? "--client" : "--node DIR for each disk");
+        }
+        var command = new ClusterInvite();
+        command.client = clients;
+        for (int i = 0; i < count; i++) {
+            System.out.println(command.invite(server, admin, places));
+        }
+    }
+
+    private String invite(AdminConnection server, AdminConfig admin, Places places)
+            throws IOException, InterruptedException {
+        var secret = OneTimeSecret.random();
+        var request =
+                InviteRequest.newBuilder()
+                        .setProof(ByteString.copyFrom(secret.proof()))
+                        .setMinutes(minutes)
+                        .setNodes(node || !client);
+        if (client) {
+            var mount = ConfigFile.load(places.client(), MountConfig.class);
+            byte[] password = VolumeCommand.password(server, mount.volume(), mount.passwordFile());
+            for (String volume : volumes) {
+                var _ = VolumeCommand.find(server, volume);
+            }
+            request.addVolumes(mount.volume())
+                    .addAllVolumes(volumes)
+                    .setPassword(ByteString.copyFrom(secret.encrypt(password)));
+        }
+        int port = server.invite(request.build()).getPort();
+        String authority = PeerIdentity.fingerprintOf(TlsIdentity.readCertificate(admin.ca()));
+        var token = new JoinToken(admin.metadataHost(), port, authority, secret);
+        return "keelfs cluster join " + token.encoded();
+    }
+}

@@ -1,0 +1,160 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.SystemdServices;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.fuse.kernel.MountException;
+import org.keelfs.fuse.kernel.MountPoint;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+
+/** The command {@code keelfs down}. */
+@Command(
+        name = "down",
+        hidden = true,
+        description = {
+            "What scripts/down of a checkout runs.",
+            "Saves everything, unmounts, and stops the processes of scripts/up. Returns within a minute, whatever"
+                    + " is dead.",
+            "Ends with 3, and the names of the files, when data could not be saved within 30 s without progress."
+        })
+public final class DownCommand implements Callable<Integer> {
+    /** Mounts give up after 30 s without progress. Mounts that hang longer are killed. */
+    private static final long MOUNT_S = 45;
+
+    private static final long SERVER_S = 8;
+
+    /**
+     * In a training, each JVM writes its record when it ends. On a busy machine that takes much
+     * longer.
+     */
+    private static final long TRAINED_S = 80;
+
+    private static final int FILES_NAMED_MAX = 20;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            defaultValue = "run",
+            description = "What scripts/up was given; default: ./run.")
+    Path directory = Path.of("run");
+
+    @Option(
+            names = "--purge",
+            description = "Afterwards remove all that up made there: data, keys, logs.")
+    boolean purge;
+
+    private int code = ExitCode.OK;
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        if (!Files.isDirectory(directory.resolve("conf"))) {
+            throw new CliException(ExitCode.FAILURE, directory + " was not made by scripts/up");
+        }
+        var cluster = new LocalCluster(directory.toRealPath(), 0);
+        try (var _ = cluster.lock()) {
+
+            stop(cluster, new LocalProcesses(cluster, Map.of()));
+            if (purge) {
+                purge(cluster.directory());
+            }
+        }
+        return code;
+    }
+
+    /** The mounts end first: they need the servers to save their data. */
+    private void stop(LocalCluster cluster, LocalProcesses parts)
+            throws IOException, InterruptedException {
+        boolean trained = System.getenv("KEELFS_AOT_TRAIN") != null;
+        List<String> mounts = cluster.files().names("mount");
+        for (String name : parts.end(mounts, trained ? TRAINED_S : MOUNT_S)) {
+            tell(
+                    ExitCode.UNSAVED,
+                    "%s hung and was ended; what it had not saved is lost (log: %s)"
+                            .formatted(name, parts.log(name)));
+        }
+        for (String name : mounts) {
+            takeAway(cluster, name);
+        }
+        List<String> servers = new ArrayList<>(cluster.files().names("node"));
+        servers.addAll(cluster.files().names("metadata"));
+        for (String name : parts.end(servers, trained ? TRAINED_S : SERVER_S)) {
+            tell(
+                    ExitCode.OK,
+                    name + " hung and was ended; all that it had acknowledged is on its disk");
+        }
+        for (String name : servers) {
+            Files.deleteIfExists(cluster.pid(name + ".pid"));
+        }
+        remove(cluster.directory(), List.of("tmp"));
+    }
+
+    /** Unsaved data has the highest code, and is the most important failure. */
+    private void tell(int code, String line) {
+        System.err.println("down: " + line);
+        this.code = Math.max(this.code, code);
+    }
+
+    private void takeAway(LocalCluster cluster, String name) throws IOException {
+        Path point = cluster.pid(name + ".dir");
+        if (Files.exists(point)) {
+            try {
+                MountPoint.removeDead(Path.of(Files.readString(point)));
+            } catch (MountException e) {
+                tell(ExitCode.FAILURE, name + ": " + e.getMessage());
+            }
+        }
+        // The mount writes the names of the files that it could not save.
+        Path unsaved = cluster.places().data().resolve(name).resolve("unsaved");
+        if (Files.exists(unsaved)) {
+            var files = Files.readAllLines(unsaved).stream().limit(FILES_NAMED_MAX).toList();
+            tell(ExitCode.UNSAVED, name + " could not save: " + String.join(" ", files));
+            Files.delete(unsaved);
+        }
+        Files.deleteIfExists(cluster.pid(name + ".pid"));
+        Files.deleteIfExists(point);
+    }
+
+    private static void remove(Path dir, List<String> names)
+            throws IOException, InterruptedException {
+        var line = new ArrayList<>(List.of("rm", "-rf", "--one-file-system", "--"));
+        names.forEach(name -> line.add(dir.resolve(name).toString()));
+        var _ = SystemdServices.command(line.toArray(String[]::new));
+    }
+
+    /** Removes the files that {@code up} made. Other files stay. */
+    private static void purge(Path dir) throws IOException, InterruptedException {
+        if (MountTable.isMountedBelow(dir)) {
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    "something is still mounted under " + dir + ": nothing removed");
+        }
+        remove(dir, LocalCluster.DIRECTORIES);
+        remove(dir, List.of(".lock"));
+        try (var points = Files.newDirectoryStream(dir, DownCommand::isMountPoint)) {
+            for (Path point : points) {
+                removeIfEmpty(point);
+            }
+        }
+        removeIfEmpty(dir);
+    }
+
+    /** A file such as mnt1.tar is not ours. */
+    private static boolean isMountPoint(Path path) {
+        return path.getFileName().toString().matches("mnt[0-9]*")
+                && Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS);
+    }
+
+    private static void removeIfEmpty(Path dir) throws IOException, InterruptedException {
+        var _ = SystemdServices.command("rmdir", "--ignore-fail-on-non-empty", dir.toString());
+    }
+}

@@ -1,0 +1,309 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.security.SecureRandom;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.host.Launcher;
+import org.keelfs.cli.host.PartFiles;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.Role;
+
+/**
+ * Files of a cluster that runs on this machine in one directory: configuration, certificates and
+ * the password of the volume. They are made once; what a user changed stays.
+ */
+final class LocalCluster {
+    private static final String LOCALHOST = "127.0.0.1";
+
+    /** Below the ports that the kernel gives to outgoing connections. */
+    private static final int PORT_MIN = 20_000;
+
+    private static final int PORTS = 11_000;
+
+    /** The kernel may still be closing the sockets of a part that was just killed. */
+    private static final int TAKEN_LOOKS = 30;
+
+    static final List<String> DIRECTORIES =
+            List.of("conf", "data", "log", "pid", "pki", "secret", "tmp");
+
+    /** Another `up` or `down` of this directory ends within this time. */
+    private static final long LOCK_S = 120;
+
+    /** The numbers that `up` was asked for. */
+    record Size(int nodes, int replicas, int mounts) {}
+
+    private final Path directory;
+    private final Places places;
+    private final PartFiles files;
+    private int nextPort;
+
+    /**
+     * @param basePort the first port to take; 0: a random one
+     */
+    LocalCluster(Path directory, int basePort) {
+        this.directory = directory;
+        this.places = Places.of(directory);
+        this.files = new PartFiles(places);
+        this.nextPort = basePort == 0 ? PORT_MIN + new SecureRandom().nextInt(PORTS) : basePort;
+    }
+
+    Path directory() {
+        return directory;
+    }
+
+    Places places() {
+        return places;
+    }
+
+    PartFiles files() {
+        return files;
+    }
+
+    /** File with the {@link Size}. {@code up} makes this file first. */
+    private Path size() {
+        return places.config("cluster");
+    }
+
+    /** Files with process ids and mount points. */
+    Path pid(String file) {
+        return directory.resolve("pid").resolve(file);
+    }
+
+    /** Refuses a directory where {@code down} would remove the files of others. */
+    void requireNoFilesOfOthers() throws IOException {
+        // A restored backup may have no settings. An administrator may have made only settings.
+        if (Files.exists(places.password()) || !files.all().isEmpty()) {
+            return;
+        }
+        for (String name : DIRECTORIES) {
+            Path ours = directory.resolve(name);
+            if (Files.isDirectory(ours)) {
+                try (Stream<Path> found = Files.list(ours)) {
+                    if (found.findAny().isPresent()) {
+                        throw new CliException(
+                                ExitCode.IN_USE,
+                                ours + " has files of others: give another directory as --dir");
+                    }
+                }
+            }
+        }
+    }
+
+    void makeDirectories() throws IOException {
+        for (String name : DIRECTORIES) {
+            Files.createDirectories(directory.resolve(name));
+        }
+    }
+
+    /** Allows one `up` or `down` at a time. Closing the file ends the lock. */
+    FileChannel lock() throws IOException, InterruptedException {
+        FileChannel file =
+                FileChannel.open(
+                        directory.resolve(".lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+        long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(LOCK_S);
+        while (file.tryLock() == null) {
+            if (System.nanoTime() - untilNs > 0) {
+                file.close();
+                throw new IOException("another up or down is at work in " + directory);
+            }
+            AdminConnection.pause();
+        }
+        return file;
+    }
+
+    /**
+     * Makes the caches with which JVMs are fast from their start, unless this build has them. A
+     * cluster that is in use does not wait for this: programs may be waiting for the part that is
+     * to start.
+     */
+    void train() throws IOException, InterruptedException {
+        if (files().names("mount").stream().noneMatch(name -> Files.exists(pid(name + ".pid")))) {
+            String script = Path.of(Launcher.SCRIPT).resolveSibling("train").toString();
+            int _ = new ProcessBuilder(script, "--if-needed").inheritIO().start().waitFor();
+        }
+    }
+
+    // ---- settings ----
+
+    /** The number that an earlier `up` was asked for, or 0. */
+    int earlier(String option) throws IOException {
+        String text = PartFiles.setting(size(), option);
+        return text.isEmpty() ? 0 : Integer.parseInt(text);
+    }
+
+    void remember(Size size) throws IOException {
+        write(
+                size(),
+                "# What scripts/up was asked for.\nnodes: %d\nreplicas: %d\nmounts: %d\n"
+                        .formatted(size.nodes, size.replicas, size.mounts));
+    }
+
+    private static void write(Path file, String text) throws IOException {
+        AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), "rw-------");
+    }
+
+    // ---- certificates and password ----
+
+    void makeCertificates(int nodes) throws IOException {
+        var wanted = new LinkedHashMap<String, Role>();
+        wanted.put("metadata1", Role.METADATA);
+        wanted.put("client", Role.CLIENT);
+        wanted.put("admin", Role.ADMIN);
+        IntStream.rangeClosed(1, nodes).forEach(i -> wanted.put("node" + i, Role.NODE));
+        Path pki = places.pki();
+        if (!Files.exists(pki.resolve("ca.crt"))) {
+            System.err.println("making certificates in " + pki);
+            var _ = CertificateAuthority.create(pki);
+        }
+        CertificateAuthority authority = null;
+        for (Map.Entry<String, Role> each : wanted.entrySet()) {
+            if (!Files.exists(pki.resolve(each.getKey() + ".crt"))) {
+                authority = authority == null ? CertificateAuthority.load(pki) : authority;
+                var _ = authority.issue(each.getKey(), each.getValue(), List.of());
+            }
+        }
+    }
+
+    /**
+     * The file with the volume's password. It is made with the volume.
+     *
+     * @param given by the user; null: that of this directory
+     */
+    Path password(@Nullable String given) throws IOException {
+        if (given != null) {
+            Path file = Path.of(given).toAbsolutePath().normalize();
+            if (!Files.isReadable(file)) {
+                throw new CliException(
+                        ExitCode.NOT_FOUND,
+                        "cannot read the password file "
+                                + file
+                                + " that KEELFS_PASSWORD_FILE names");
+            }
+            return file;
+        }
+        return places.password();
+    }
+
+    // ---- configuration files ----
+
+    void configure(Size size, int racks) throws IOException {
+        Path metadata = places.config("metadata1");
+        if (!Files.exists(metadata)) {
+            files.metadata(LOCALHOST, freePort(), "metrics-port: " + freePort());
+        }
+        int port = Integer.parseInt(PartFiles.setting(metadata, "port"));
+        var server = new PartFiles.Metadata(LOCALHOST, port);
+        for (int i = 1; i <= size.nodes; i++) {
+            String name = "node" + i;
+            if (!Files.exists(places.config(name))) {
+                files.write(
+                        name,
+                        "storage-node",
+                        "name: " + name,
+                        "host: " + LOCALHOST,
+                        "port: " + freePort(),
+                        "metrics-port: " + freePort(),
+                        "rack: rack" + ((i - 1) % racks + 1),
+                        "machine: machine" + i,
+                        "data-dir: " + PartFiles.quoted(places.data().resolve(name)),
+                        server.lines(),
+                        files.identity(name));
+            }
+        }
+        for (int i = 1; i <= size.mounts; i++) {
+            String name = "mount" + i;
+            if (!Files.exists(places.config(name))) {
+                files.client(name, "main", "client", server, "metrics-port: " + freePort());
+            }
+        }
+        files.client("client", "main", "client", server, "");
+        files.admin(server);
+    }
+
+    // ---- ports ----
+
+    /** Whether a part takes connections. */
+    boolean isListening(String name) throws IOException {
+        String port = PartFiles.setting(places.config(name), "port");
+        return PartFiles.isTaken(address(name), Integer.parseInt(port));
+    }
+
+    private int freePort() throws IOException {
+        int port = files.freePort(LOCALHOST, nextPort);
+        nextPort = port + 1;
+        return port;
+    }
+
+    /** The address of a part. A user may have changed it, so that other machines reach the part. */
+    String address(String name) throws IOException {
+        String all = System.getenv("KEELFS_HOST");
+        String own = PartFiles.setting(places.config(name), "host");
+        return all != null ? all : own.isEmpty() ? LOCALHOST : own;
+    }
+
+    /**
+     * Gives a part that does not run other ports if another program uses its own.
+     *
+     * @param isInUse whether a running part knows the port of the metadata server
+     */
+    void renewPorts(String name, boolean isInUse) throws IOException, InterruptedException {
+        for (String key : List.of("port", "metrics-port")) {
+            String port = PartFiles.setting(places.config(name), key);
+            String host = key.equals("port") ? address(name) : LOCALHOST;
+            // 0 is a free port, and -1 none.
+            boolean fixed = port.matches("[1-9][0-9]*");
+            if (!fixed || !staysTaken(host, Integer.parseInt(port))) {
+                continue;
+            }
+            boolean known = name.equals("metadata1") && key.equals("port");
+            if (known && isInUse) {
+                throw new CliException(
+                        ExitCode.IN_USE,
+                        "port %s of metadata1 is taken by another program, and parts run that know it: scripts/down, then up again"
+                                .formatted(port));
+            }
+            int fresh = freePort();
+            System.err.printf(
+                    "%s: %s %s is taken by another program, using %d%n", name, key, port, fresh);
+            replace(places.config(name), key, fresh);
+            if (known) {
+                for (Path file : files.all()) {
+                    replace(file, "metadata-port", fresh);
+                }
+            }
+        }
+    }
+
+    private static boolean staysTaken(String host, int port) throws InterruptedException {
+        for (int i = 0; i < TAKEN_LOOKS; i++) {
+            if (!PartFiles.isTaken(host, port)) {
+                return false;
+            }
+            AdminConnection.pause();
+        }
+        return true;
+    }
+
+    private static void replace(Path file, String key, int port) throws IOException {
+        String text = Files.readString(file, StandardCharsets.UTF_8);
+        write(file, text.replaceAll("(?m)^" + key + ": .*$", key + ": " + port));
+    }
+}

@@ -1,0 +1,174 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.host.Launcher;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+
+/**
+ * Parts of a local cluster as processes of their own, which go on when this process ends. Their ids
+ * are in files. Thread-safe.
+ */
+final class LocalProcesses {
+    /** A longer log is put aside at the next start. */
+    private static final long LOG_BYTES_MAX = 64 << 20;
+
+    private static final long STOP_S = 60;
+
+    private final LocalCluster cluster;
+    private final Map<String, String> environment;
+    private final Map<String, Process> started = new LinkedHashMap<>();
+    private boolean abandoned;
+
+    /**
+     * @param environment besides that of this process
+     */
+    LocalProcesses(LocalCluster cluster, Map<String, String> environment) {
+        this.cluster = cluster;
+        this.environment = environment;
+    }
+
+    /** Process id of a part, or 0 when it does not run. */
+    long running(String name) {
+        try {
+            long pid = Long.parseLong(Files.readString(cluster.pid(name + ".pid")).strip());
+            // The id in an old file may belong to another program now.
+            List<String> arguments =
+                    List.of(Files.readString(Path.of("/proc/" + pid + "/cmdline")).split("\0"));
+            boolean ours =
+                    arguments.contains(Launcher.MAIN_CLASS) || arguments.contains(Launcher.SCRIPT);
+            return ours && arguments.contains(cluster.places().config(name).toString()) ? pid : 0;
+        } catch (IOException | NumberFormatException _) {
+            return 0;
+        }
+    }
+
+    Path log(String name) {
+        return cluster.places().log().resolve(name + ".log");
+    }
+
+    /**
+     * Starts a part.
+     *
+     * @param command of the command line, with its arguments
+     */
+    synchronized void start(String name, String... command) throws IOException {
+        if (abandoned) {
+            throw new CliException(ExitCode.FAILURE, "interrupted");
+        }
+        System.err.println("starting " + name);
+        Path log = log(name);
+        if (Files.exists(log) && Files.size(log) > LOG_BYTES_MAX) {
+            Files.move(
+                    log, log.resolveSibling(name + ".log.1"), StandardCopyOption.REPLACE_EXISTING);
+        }
+        var line = new ArrayList<>(List.of("setsid", Launcher.SCRIPT));
+        line.addAll(List.of(command));
+        line.addAll(List.of("--config", cluster.places().config(name).toString()));
+        var builder =
+                new ProcessBuilder(line)
+                        .directory(Path.of("/").toFile())
+                        .redirectInput(Path.of("/dev/null").toFile())
+                        .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
+                        .redirectErrorStream(true);
+        builder.environment().putAll(environment);
+        Process process = builder.start();
+        started.put(name, process);
+        Files.writeString(cluster.pid(name + ".pid"), process.pid() + "\n");
+    }
+
+    synchronized boolean hasStarted() {
+        return !started.isEmpty();
+    }
+
+    synchronized boolean hasStarted(String name) {
+        return started.containsKey(name);
+    }
+
+    /** Parts that this process started and that have ended. They are forgotten. */
+    synchronized List<String> takeDead() throws IOException {
+        List<String> dead =
+                started.entrySet().stream()
+                        .filter(part -> !part.getValue().isAlive())
+                        .map(Map.Entry::getKey)
+                        .toList();
+        for (String name : dead) {
+            started.remove(name);
+            Files.deleteIfExists(cluster.pid(name + ".pid"));
+            List<String> said = Files.readAllLines(log(name));
+            System.err.printf(
+                    "%s did not start: %s (log: %s)%n",
+                    name, said.isEmpty() ? "" : said.getLast(), log(name));
+        }
+        return dead;
+    }
+
+    /**
+     * Asks parts to stop, and waits. Kills those that hang.
+     *
+     * @return the killed parts
+     */
+    List<String> end(List<String> names, long seconds) throws IOException, InterruptedException {
+        signal("TERM", names);
+        signal("CONT", names); // A stopped process cannot save anything.
+        long beganNs = System.nanoTime();
+        long tellS = LocalStart.PROGRESS_S;
+        List<String> left = running(names);
+        while (!left.isEmpty()) {
+            long waitedS = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
+            if (waitedS >= seconds) {
+                signal("KILL", left);
+                AdminConnection.pause();
+                return left;
+            }
+            if (waitedS >= tellS) {
+                System.err.println("waiting for " + String.join(" ", left));
+                tellS += LocalStart.PROGRESS_S;
+            }
+            AdminConnection.pause();
+            left = running(names);
+        }
+        return left;
+    }
+
+    private List<String> running(List<String> names) {
+        return names.stream().filter(name -> running(name) != 0).toList();
+    }
+
+    /** The JDK cannot send these signals. The shell can: the launcher needs it, too. */
+    private void signal(String signal, List<String> names)
+            throws IOException, InterruptedException {
+        for (String name : names) {
+            long pid = running(name);
+            if (pid != 0) {
+                String line = "kill -" + signal + " " + pid;
+                int _ = new ProcessBuilder("bash", "-c", line).start().waitFor();
+            }
+        }
+    }
+
+    /** Ends all parts that this process started. */
+    synchronized void abandon() {
+        abandoned = true;
+        try {
+            var _ = end(List.copyOf(started.keySet()), STOP_S);
+            for (String name : started.keySet()) {
+                Files.deleteIfExists(cluster.pid(name + ".pid"));
+            }
+        } catch (IOException e) {
+            System.err.println("up: " + e.getMessage());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+        started.clear();
+    }
+}

@@ -1,0 +1,221 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.keelfs.base.Endpoints;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.StatusCommand;
+import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.PartFiles;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/** One start of a local cluster, or of its missing parts. */
+final class LocalStart {
+    /** Time for the parts to answer. Most of it is for stores that have to recover. */
+    private static final long START_S = 120;
+
+    static final long PROGRESS_S = 3;
+
+    private final LocalCluster cluster;
+    private final LocalProcesses parts;
+    private final LocalCluster.Size size;
+    private final Path password;
+    private final long beganNs = System.nanoTime();
+    private final List<String> failed = new ArrayList<>();
+    private long toldS;
+
+    LocalStart(LocalCluster cluster, LocalProcesses parts, LocalCluster.Size size, Path password) {
+        this.cluster = cluster;
+        this.parts = parts;
+        this.size = size;
+        this.password = password;
+    }
+
+    /** Storage nodes that did not start. */
+    List<String> failed() {
+        return failed;
+    }
+
+    /** Starts the parts that do not run, and waits for them. */
+    void run() throws Exception {
+        startServers();
+        List<String> missing =
+                IntStream.rangeClosed(1, size.mounts())
+                        .mapToObj(i -> "mount" + i)
+                        .filter(name -> !isMounted(name))
+                        .toList();
+        var admin = ConfigFile.load(cluster.places().admin(), AdminConfig.class);
+        try (var server = new AdminConnection(admin)) {
+            StatusReply status = await(server, "the metadata server");
+            if (!missing.isEmpty()) {
+                VolumeCommand.makeMain(server, size.replicas(), password);
+                for (String name : missing) {
+                    startMount(name);
+                }
+            }
+            while (heard(status) < size.nodes() - failed.size()) {
+                AdminConnection.pause();
+                status = await(server, "storage nodes");
+            }
+        }
+        for (String name : missing) {
+            while (MountTable.typeAt(mountPoint(name)).isEmpty()) {
+                look(name);
+                startMount(name);
+                AdminConnection.pause();
+            }
+        }
+    }
+
+    /** Whether to start this part. One that is being stopped is missing as soon as it has ended. */
+    private boolean isMissing(String name) {
+        return parts.running(name) == 0 && !parts.hasStarted(name) && !failed.contains(name);
+    }
+
+    private void startServers() throws IOException, InterruptedException {
+        if (isMissing("metadata1")) {
+            boolean inUse = false;
+            for (String kind : List.of("node", "mount")) {
+                inUse |=
+                        cluster.files().names(kind).stream()
+                                .anyMatch(name -> parts.running(name) != 0);
+            }
+            cluster.renewPorts("metadata1", inUse);
+            parts.start("metadata1", "metadata-server");
+        }
+        for (int i = 1; i <= size.nodes(); i++) {
+            String name = "node" + i;
+            if (isMissing(name)) {
+                cluster.renewPorts(name, false);
+                parts.start(name, "storage-node");
+            }
+        }
+    }
+
+    /** The state of the cluster, when the metadata server answers. */
+    private StatusReply await(AdminConnection server, String what)
+            throws IOException, InterruptedException {
+        while (true) {
+            look(what);
+            try {
+                // A connection that fails costs a hundred times as much as this look.
+                if (cluster.isListening("metadata1")) {
+                    return server.status();
+                }
+            } catch (RpcException e) {
+                if (!AdminConnection.mayBeStarting(e)) {
+                    throw e;
+                }
+            }
+            AdminConnection.pause();
+        }
+    }
+
+    /**
+     * Storage nodes that live. The server takes a killed node for alive for some time, so after a
+     * start only new reports count.
+     */
+    private long heard(StatusReply status) {
+        long sinceMs = (System.nanoTime() - beganNs) / 1_000_000;
+        return StatusCommand.alive(status, parts.hasStarted() ? sinceMs : Long.MAX_VALUE);
+    }
+
+    /** Looks for parts that did not start or have ended, and prints the progress. */
+    private void look(String what) throws IOException, InterruptedException {
+        for (String dead : parts.takeDead()) {
+            if (!dead.startsWith("node")) {
+                throw new CliException(ExitCode.FAILURE, dead + " did not start");
+            }
+            failed.add(dead);
+        }
+        startServers();
+        long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
+        if (seconds > START_S) {
+            throw new CliException(
+                    ExitCode.UNREACHABLE, "%s did not answer in %d s".formatted(what, START_S));
+        }
+        if (seconds >= toldS + PROGRESS_S) {
+            toldS = seconds;
+            System.err.printf("waiting for %s (%d s)%n", what, seconds);
+        }
+    }
+
+    // ---- mounts ----
+
+    /** The mount point in use, else the one that the number of mounts asks for. */
+    private Path mountPoint(String name) throws IOException {
+        Path used = cluster.pid(name + ".dir");
+        if (Files.exists(used) && parts.running(name) != 0) {
+            return Path.of(Files.readString(used));
+        }
+        return cluster.directory()
+                .resolve(size.mounts() == 1 ? "mnt" : name.replace("mount", "mnt"));
+    }
+
+    private boolean isMounted(String name) {
+        try {
+            return parts.running(name) != 0 && MountTable.typeAt(mountPoint(name)).isPresent();
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    private void startMount(String name) throws IOException, InterruptedException {
+        if (!isMissing(name)) {
+            return;
+        }
+        Path point = mountPoint(name);
+        Path file = cluster.pid(name + ".dir");
+        if (Files.exists(file)) {
+            MountPoint.removeDead(Path.of(Files.readString(file)));
+        }
+        MountPoint.removeDead(point);
+        Files.createDirectories(point);
+        Files.setPosixFilePermissions(point, PosixFilePermissions.fromString("rwxr-xr-x"));
+        cluster.renewPorts(name, false);
+        Files.writeString(file, point.toString());
+        parts.start(name, "mount", "main", point.toString());
+    }
+
+    // ---- end ----
+
+    void show() throws IOException {
+        String line = "%-10s %-8s %-22s %s%n";
+        System.out.println("Keelfs is up in " + cluster.directory());
+        System.out.printf(line, "PART", "PROCESS", "AT", "LOG");
+        var servers = new ArrayList<>(List.of("metadata1"));
+        servers.addAll(cluster.files().names("node"));
+        for (String name : servers) {
+            String port = PartFiles.setting(cluster.places().config(name), "port");
+            String at = Endpoints.of(cluster.address(name), String.valueOf(port));
+            System.out.printf(line, name, process(name), at, parts.log(name));
+        }
+        for (int i = 1; i <= size.mounts(); i++) {
+            String name = "mount" + i;
+            Path at = mountPoint(name);
+            System.out.printf(line, name, process(name), at, parts.log(name));
+        }
+        System.out.printf("volume main, %d replicas; password: %s%n", size.replicas(), password);
+        System.out.printf(
+                "stop: scripts/down --dir %1$s    state: scripts/keelfs status --dir %1$s%n",
+                cluster.directory());
+    }
+
+    private String process(String name) {
+        long pid = parts.running(name);
+        return pid == 0 ? "-" : Long.toString(pid);
+    }
+}

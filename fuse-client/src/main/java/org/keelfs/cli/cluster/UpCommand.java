@@ -1,0 +1,204 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import picocli.CommandLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Spec;
+
+/** The command {@code keelfs up}. */
+@Command(
+        name = "up",
+        hidden = true,
+        description = {
+            "What scripts/up of a checkout runs.",
+            "Starts one metadata server, storage nodes and mounts as processes of their own, makes the volume"
+                    + " \"main\", and mounts it at DIR/mnt (with several mounts: DIR/mnt1, DIR/mnt2, ...). What"
+                    + " runs already is left alone.",
+            "Times and limits of all parts can be set by the environment, for example KEELFS_LEASE_TERM_MS=3000;"
+                    + " \"scripts/keelfs config describe metadata-server\" and the like document them."
+        })
+public final class UpCommand implements Callable<Integer> {
+    private static final int COUNT_MAX = 99;
+
+    @Spec @Nullable CommandSpec spec;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "DIR",
+            defaultValue = "run",
+            description = "Where everything is kept; default: ./run.")
+    Path directory = Path.of("run");
+
+    @Option(
+            names = "--nodes",
+            paramLabel = "N",
+            description = "Storage nodes; default: 3, later what it was.")
+    @Nullable Integer nodesWanted;
+
+    @Option(
+            names = "--racks",
+            paramLabel = "Q",
+            defaultValue = "" + COUNT_MAX,
+            description = "Racks that new nodes are spread over; default: each node has its own.")
+    int racks;
+
+    @Option(
+            names = "--replicas",
+            paramLabel = "R",
+            description = "Storage nodes that keep each chunk; default: 3, at most N.")
+    @Nullable Integer replicasWanted;
+
+    @Option(
+            names = "--mounts",
+            paramLabel = "K",
+            description = "Mounts; default: 1, later what it was.")
+    @Nullable Integer mountsWanted;
+
+    @Option(
+            names = "--base-port",
+            paramLabel = "P",
+            defaultValue = "0",
+            description = "First of the ports to take on 127.0.0.1; default: free ones.")
+    int basePort;
+
+    @Option(names = "--foreground", description = "Stay, and stop everything on Ctrl-C.")
+    boolean foreground;
+
+    @Override
+    public Integer call() throws Exception {
+        checkNumbers();
+        Path dir = directory.toAbsolutePath().normalize();
+        if (dir.toString().matches("(?s).*[\"\\\\\n].*")) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "no quotes, backslashes or line ends in the name of the directory, please");
+        }
+        if (!Files.exists(dir)) {
+            Files.createDirectories(dir);
+            // Other users may use the mount. Everything beside it is private.
+            Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
+        }
+        var cluster = new LocalCluster(dir.toRealPath(), basePort);
+        List<String> missing;
+        try (var _ = cluster.lock()) {
+            missing = start(cluster);
+        }
+
+        if (foreground) {
+            stay(cluster.directory());
+        }
+        if (!missing.isEmpty()) {
+            throw new CliException(ExitCode.FAILURE, "not started: " + String.join(" ", missing));
+        }
+        return ExitCode.OK;
+    }
+
+    /** Returns the storage nodes that did not start. */
+    private List<String> start(LocalCluster cluster) throws Exception {
+        LocalCluster.Size size = size(cluster);
+        cluster.requireNoFilesOfOthers();
+        cluster.makeDirectories();
+        cluster.remember(size);
+        Path password = cluster.password(System.getenv("KEELFS_PASSWORD_FILE"));
+        if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
+            cluster.train();
+        }
+        cluster.makeCertificates(size.nodes());
+        cluster.configure(size, racks);
+        Map<String, String> environment =
+                password.equals(cluster.places().password())
+                        ? Map.of()
+                        : Map.of("KEELFS_PASSWORD_FILE", password.toString());
+        var parts = new LocalProcesses(cluster, environment);
+        var abandon = new Thread(parts::abandon, "abandon");
+        Runtime.getRuntime().addShutdownHook(abandon);
+        var start = new LocalStart(cluster, parts, size, password);
+        try {
+            start.run();
+        } catch (Exception e) {
+            parts.abandon();
+            throw e;
+        }
+        var _ = Runtime.getRuntime().removeShutdownHook(abandon);
+        start.show();
+        return start.failed();
+    }
+
+    private void checkNumbers() {
+        check("--nodes", nodesWanted, 1, COUNT_MAX);
+        check("--racks", racks, 1, COUNT_MAX);
+        check("--replicas", replicasWanted, 1, 7);
+        check("--mounts", mountsWanted, 1, COUNT_MAX);
+        check("--base-port", basePort == 0 ? null : basePort, 1_024, 65_000);
+        if (nodesWanted != null && replicasWanted != null && replicasWanted > nodesWanted) {
+            throw tooFewNodes(replicasWanted, nodesWanted);
+        }
+    }
+
+    private static void check(String option, @Nullable Integer value, int min, int max) {
+        if (value != null && (value < min || value > max)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "%s is a number from %d to %d, not '%d'".formatted(option, min, max, value));
+        }
+    }
+
+    private static CliException tooFewNodes(int replicas, int nodes) {
+        return new CliException(
+                ExitCode.USAGE,
+                "--replicas %d needs as many --nodes or more, not %d".formatted(replicas, nodes));
+    }
+
+    /** Options of an earlier `up` stay in force. The number of nodes never falls. */
+    private LocalCluster.Size size(LocalCluster cluster) throws IOException {
+        int earlierNodes = cluster.earlier("nodes");
+        int nodes = nodesWanted != null ? nodesWanted : earlierNodes > 0 ? earlierNodes : 3;
+        if (nodes < earlierNodes) {
+            System.err.printf("up: keeps all %d nodes, they hold data%n", earlierNodes);
+            nodes = earlierNodes;
+        }
+        int replicas = cluster.earlier("replicas");
+        if (replicas == 0) {
+            replicas = replicasWanted != null ? replicasWanted : Math.min(nodes, 3);
+        } else if (replicasWanted != null && replicasWanted != replicas) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "the volume in %s was made with --replicas %d"
+                            .formatted(cluster.directory(), replicas));
+        }
+        if (replicas > nodes) {
+            throw tooFewNodes(replicas, nodes);
+        }
+        int mounts = mountsWanted != null ? mountsWanted : Math.max(1, cluster.earlier("mounts"));
+        return new LocalCluster.Size(nodes, replicas, mounts);
+    }
+
+    /** Runs {@code down}. The handler of the root command prints a failure as one line. */
+    private int down(Path dir) {
+        CommandLine root = Objects.requireNonNull(spec).root().commandLine();
+        var down = new CommandLine(new DownCommand());
+        down.setExecutionExceptionHandler(root.getExecutionExceptionHandler());
+        return down.execute("--dir", dir.toString());
+    }
+
+    /** Waits for a signal, and then stops everything. */
+    private void stay(Path dir) throws InterruptedException {
+        Runnable down = () -> Runtime.getRuntime().halt(down(dir));
+        Runtime.getRuntime().addShutdownHook(new Thread(down, "down"));
+        System.out.println("Ctrl-C stops it");
+        TimeUnit.DAYS.sleep(Integer.MAX_VALUE);
+    }
+}

@@ -1,0 +1,141 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+
+/**
+ * Servers as children of this process, for containers and machines without systemd. One that dies
+ * is started again. All end with this process. Thread-safe.
+ */
+public final class ChildProcesses implements Services {
+    /** Starting again does not help: wrong configuration, refused, or taken by another process. */
+    private static final Set<Integer> FINAL_CODES =
+            Set.of(ExitCode.USAGE, ExitCode.REFUSED, ExitCode.IN_USE);
+
+    private static final long LOOK_MS = 500;
+
+    /** Pause before a server starts again. */
+    private static final long RESTART_MS = 2_000;
+
+    /** Longer than a server needs to stop. */
+    private static final long STOP_SECONDS = 30;
+
+    private record Child(Part part, Process process) {}
+
+    private final Path logs;
+    private final List<Child> children = new ArrayList<>();
+    private boolean ending;
+
+    /**
+     * @param logs directory for one log of each server
+     */
+    public ChildProcesses(Path logs) {
+        this.logs = logs;
+        Runtime.getRuntime().addShutdownHook(new Thread(this::close, "stop-servers"));
+    }
+
+    @Override
+    public synchronized void start(Part part) throws IOException {
+        if (ending) {
+            return;
+        }
+        System.err.printf("starting %s (log: %s)%n", part.name(), logOf(part));
+        Process process =
+                new ProcessBuilder(
+                                Launcher.SCRIPT,
+                                part.command(),
+                                "--config",
+                                part.config().toString())
+                        .redirectInput(Path.of("/dev/null").toFile())
+                        .redirectOutput(ProcessBuilder.Redirect.appendTo(logOf(part).toFile()))
+                        .redirectErrorStream(true)
+                        .start();
+        children.add(new Child(part, process));
+    }
+
+    private Path logOf(Part part) {
+        return logs.resolve(part.name() + ".log");
+    }
+
+    @Override
+    public synchronized void check() {
+        for (Child child : children) {
+            if (!child.process.isAlive() && !ending) {
+                throw new CliException(ExitCode.FAILURE, end(child));
+            }
+        }
+    }
+
+    private String end(Child child) {
+        String last = "";
+        try {
+            List<String> lines = Files.readAllLines(logOf(child.part));
+            last = lines.isEmpty() ? "" : ": " + lines.getLast();
+        } catch (IOException _) {
+            // The line below names the log.
+        }
+        return child.part.name()
+                + " ended with exit code "
+                + child.process.exitValue()
+                + last
+                + " (log: "
+                + logOf(child.part)
+                + ")";
+    }
+
+    @Override
+    public void run() throws IOException, InterruptedException {
+        System.err.println("running; Ctrl-C stops all servers of this machine");
+        while (true) {
+            TimeUnit.MILLISECONDS.sleep(LOOK_MS);
+            for (Child dead : removeDead()) {
+                System.err.println(end(dead));
+                if (!FINAL_CODES.contains(dead.process.exitValue())) {
+                    TimeUnit.MILLISECONDS.sleep(RESTART_MS);
+                    start(dead.part);
+                }
+            }
+        }
+    }
+
+    private synchronized List<Child> removeDead() {
+        if (ending) {
+            return List.of();
+        }
+        List<Child> dead = children.stream().filter(c -> !c.process.isAlive()).toList();
+        children.removeAll(dead);
+        if (!dead.isEmpty()
+                && children.isEmpty()
+                && dead.stream().allMatch(c -> FINAL_CODES.contains(c.process.exitValue()))) {
+            throw new CliException(dead.getFirst().process.exitValue(), end(dead.getFirst()));
+        }
+        return dead;
+    }
+
+    @Override
+    public void close() {
+        List<Child> left;
+        synchronized (this) {
+            ending = true;
+            left = List.copyOf(children);
+        }
+        left.forEach(child -> child.process.destroy());
+        for (Child child : left) {
+            try {
+                if (!child.process.waitFor(STOP_SECONDS, TimeUnit.SECONDS)) {
+                    child.process.destroyForcibly();
+                }
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+                return;
+            }
+        }
+    }
+}

@@ -1,0 +1,121 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+
+/**
+ * Reads which file systems are mounted. Never touches the mounts: one that hangs would block this
+ * process.
+ */
+public final class MountTable {
+    private MountTable() {}
+
+    /**
+     * The mount point that a user names. Resolves only the parent: the mount point itself may be a
+     * mount that hangs.
+     */
+    public static Path pointAt(Path directory) throws IOException {
+        Path named = directory.toAbsolutePath().normalize();
+        Path parent = named.getParent();
+        return parent == null || !Files.isDirectory(parent)
+                ? named
+                : parent.toRealPath().resolve(named.getFileName());
+    }
+
+    /** Type of the file system mounted on exactly this path. With several, the topmost. */
+    public static Optional<String> typeAt(Path path) throws IOException {
+        return typeAt(path, Files.readAllLines(Path.of("/proc/self/mountinfo")));
+    }
+
+    static Optional<String> typeAt(Path path, List<String> mountinfo) {
+        String wanted = path.toString();
+        return mountinfo.stream()
+                .filter(line -> unescape(line.split(" ", 6)[4]).equals(wanted))
+                .map(line -> line.substring(line.indexOf(" - ") + 3).split(" ", 2)[0])
+                .reduce((_, later) -> later);
+    }
+
+    public static boolean isMountedBelow(Path dir) throws IOException {
+        return Files.readAllLines(Path.of("/proc/self/mountinfo")).stream()
+                .map(line -> Path.of(unescape(line.split(" ", 6)[4])))
+                .anyMatch(point -> point.startsWith(dir) && !point.equals(dir));
+    }
+
+    /**
+     * The mount of Keelfs that a path belongs to. Links in the path are not followed.
+     *
+     * @throws CliException when there is none
+     */
+    public static Path mountOf(Path path) throws IOException {
+        List<String> mountinfo = Files.readAllLines(Path.of("/proc/self/mountinfo"));
+        for (Path at = path.toAbsolutePath().normalize(); at != null; at = at.getParent()) {
+            if (typeAt(at, mountinfo).orElse("").equals("fuse.keelfs")) {
+                return at;
+            }
+        }
+        throw new CliException(ExitCode.NOT_FOUND, path + " is not on a mount of Keelfs");
+    }
+
+    /** The kernel writes space, tab, line end and backslash as three octal digits. */
+    private static String unescape(String field) {
+        return field.replace("\\040", " ")
+                .replace("\\011", "\t")
+                .replace("\\012", "\n")
+                .replace("\\134", "\\");
+    }
+
+    /** The process that serves a mount, found by its command line. */
+    public static Optional<ProcessHandle> processOf(Path mountPoint) {
+        return ProcessHandle.allProcesses()
+                .filter(process -> process.pid() != ProcessHandle.current().pid())
+                .filter(process -> serves(process, mountPoint))
+                .findFirst();
+    }
+
+    private static boolean serves(ProcessHandle process, Path mountPoint) {
+        Path proc = Path.of("/proc", Long.toString(process.pid()));
+        List<String> arguments = arguments(proc);
+        int main = arguments.indexOf(Launcher.MAIN_CLASS);
+        if (main < 0 || arguments.size() <= main + 1 || !arguments.get(main + 1).equals("mount")) {
+            return false;
+        }
+        Path directory = workingDirectory(proc);
+        return arguments.stream()
+                .skip(main + 2L)
+                .anyMatch(argument -> resolves(directory, argument, mountPoint));
+    }
+
+    private static boolean resolves(@Nullable Path directory, String argument, Path mountPoint) {
+        try {
+            Path path = Path.of(argument);
+            return (directory == null ? path : directory.resolve(path))
+                    .normalize()
+                    .equals(mountPoint);
+        } catch (java.nio.file.InvalidPathException _) {
+            return false;
+        }
+    }
+
+    private static List<String> arguments(Path proc) {
+        try {
+            return List.of(Files.readString(proc.resolve("cmdline")).split("\0"));
+        } catch (IOException _) {
+            // The process has ended or belongs to another user.
+            return List.of();
+        }
+    }
+
+    private static @Nullable Path workingDirectory(Path proc) {
+        try {
+            return Files.readSymbolicLink(proc.resolve("cwd"));
+        } catch (IOException _) {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,316 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.ConfigException;
+import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
+
+/**
+ * Configuration files of the parts on this machine. A file that exists is never changed, because an
+ * administrator may have changed it.
+ *
+ * @param places where they are
+ */
+public record PartFiles(Places places) {
+    /** Port of the metadata server, unless another one is asked for. */
+    public static final int METADATA_PORT = 7440;
+
+    /** Storage nodes get the free ports from here on. */
+    private static final int NODE_PORT = 7450;
+
+    private static final int CONNECT_MS = 500;
+    private static final String PRIVATE = "rwx------";
+
+    /** Makes the directories. */
+    public void prepare() throws IOException {
+        for (Path each : List.of(places.conf(), places.pki(), places.data(), places.log())) {
+            Files.createDirectories(each);
+        }
+        if (!Files.exists(places.secret())) {
+            Files.createDirectory(
+                    places.secret(),
+                    PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(PRIVATE)));
+        }
+    }
+
+    /** All servers of this machine. */
+    public List<Part> parts() throws IOException {
+        List<Part> parts = new ArrayList<>();
+        for (String name : names("metadata")) {
+            parts.add(part(name, "metadata-server"));
+        }
+        for (String name : names("node")) {
+            parts.add(part(name, "storage-node"));
+        }
+        return parts;
+    }
+
+    private Part part(String name, String command) throws IOException {
+        Path config = places.config(name);
+        String store = setting(config, "data-dir");
+        if (store.isEmpty()) {
+            throw new ConfigException(config + ": setting 'data-dir' is missing");
+        }
+        return new Part(name, command, config, Path.of(store));
+    }
+
+    /** Names of the parts that have a configuration, in their order. */
+    public List<String> names(String kind) throws IOException {
+        Pattern pattern = Pattern.compile("(" + kind + "([0-9]+))\\.yaml");
+        return all().stream()
+                .map(file -> pattern.matcher(file.getFileName().toString()))
+                .filter(Matcher::matches)
+                .sorted(Comparator.comparingInt(name -> Integer.parseInt(name.group(2))))
+                .map(name -> name.group(1))
+                .toList();
+    }
+
+    /** All configuration files. */
+    public List<Path> all() throws IOException {
+        if (!Files.isDirectory(places.conf())) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(places.conf())) {
+            return files.filter(file -> file.toString().endsWith(".yaml")).toList();
+        }
+    }
+
+    /** A setting of a configuration file, without quotes. Empty: there is none. */
+    public static String setting(Path file, String key) throws IOException {
+        String found = "";
+        if (Files.exists(file)) {
+            for (String line : Files.readAllLines(file)) {
+                if (line.startsWith(key + ": ")) {
+                    found = line.substring(key.length() + 2).strip().replaceAll("^\"|\"$", "");
+                }
+            }
+        }
+        return found;
+    }
+
+    /**
+     * Configures a metadata server.
+     *
+     * @param more settings, one in each line
+     */
+    public void metadata(String host, int port, String more) throws IOException {
+        write(
+                "metadata1",
+                "metadata-server",
+                "name: metadata1",
+                "host: " + host,
+                "port: " + port,
+                more,
+                "authority: " + quoted(places.pki()),
+                "data-dir: " + quoted(places.data().resolve("metadata1")),
+                identity("metadata1"));
+    }
+
+    /** The storage node of a disk, or null. */
+    public @Nullable Part nodeOn(Path disk) throws IOException {
+        Path store = storeOn(disk);
+        return parts().stream().filter(p -> p.store().equals(store)).findFirst().orElse(null);
+    }
+
+    /** The number of the next storage node of this machine, from 1. */
+    public int nextNode() {
+        int number = 1;
+        while (Files.exists(places.config("node" + number))) {
+            number++;
+        }
+        return number;
+    }
+
+    /**
+     * Configures a storage node.
+     *
+     * @param number of the node on this machine, from 1
+     * @param name in its certificate, and of the certificate's file
+     * @param host address of this machine, for others
+     * @param rack empty: the default
+     */
+    public void node(int number, String name, Path disk, String host, String rack, Metadata server)
+            throws IOException {
+        write(
+                "node" + number,
+                "storage-node",
+                "name: " + name,
+                "host: " + host,
+                "port: " + freePort(host, NODE_PORT),
+                rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
+                "machine: " + host,
+                "data-dir: " + quoted(storeOn(disk)),
+                server.lines(),
+                identity(places.nodePki(), name));
+    }
+
+    /** The first port from here on that no configuration has and no program uses. */
+    public int freePort(String host, int from) throws IOException {
+        var known = new HashSet<String>();
+        for (Path file : all()) {
+            for (String line : Files.readAllLines(file)) {
+                known.add(line.replaceFirst("^[a-z-]*port: ", ""));
+            }
+        }
+        int port = from;
+        while (known.contains(Integer.toString(port)) || isTaken(host, port)) {
+            port++;
+        }
+        return port;
+    }
+
+    /** Whether a program takes connections there. */
+    public static boolean isTaken(String host, int port) {
+        try (var socket = new Socket()) {
+            socket.connect(new InetSocketAddress(host, port), CONNECT_MS);
+            return true;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /**
+     * Not the disk itself: it may have a directory lost+found, and a disk that is not mounted must
+     * not look like an empty store.
+     */
+    public static Path storeOn(Path disk) {
+        return disk.toAbsolutePath().normalize().resolve("keelfs");
+    }
+
+    /** Address of the metadata server. */
+    public record Metadata(String host, int port) {
+        public String lines() {
+            return "metadata-host: " + host + "\nmetadata-port: " + port;
+        }
+    }
+
+    /**
+     * Configures a mount, or with the name {@code client} all mounts of this machine.
+     *
+     * @param certificate its name
+     * @param more settings, one in each line
+     */
+    public void client(String name, String volume, String certificate, Metadata server, String more)
+            throws IOException {
+        // Only root may let other users in, unless /etc/fuse.conf allows it to others.
+        boolean root = Owner.ofThisProcess().uid() == 0;
+        write(
+                name,
+                "mount",
+                "volume: " + quoted(volume),
+                server.lines(),
+                identity(certificate),
+                "password-file: " + quoted(places.password()),
+                "state-dir: " + quoted(places.data().resolve(name)),
+                root ? more : more + "\nallow-other: false");
+    }
+
+    /** Configures the commands of an administrator, with a certificate {@code admin}. */
+    public void admin(Metadata server) throws IOException {
+        write("admin", "admin", server.lines(), identity("admin"));
+    }
+
+    /** Keeps the password of the volume. One that exists stays. */
+    public void password(byte[] password) throws IOException {
+        if (!Files.exists(places.password())) {
+            AtomicFile.write(places.password(), password, "rw-------");
+        }
+    }
+
+    public String identity(String name) {
+        return identity(places.pki(), name);
+    }
+
+    private static String identity(Path pki, String name) {
+        return "ca: %s%ncert: %s%nkey: %s"
+                .formatted(
+                        quoted(pki.resolve("ca.crt")),
+                        quoted(pki.resolve(name + ".crt")),
+                        quoted(pki.resolve(name + ".key")));
+    }
+
+    /**
+     * Writes a key, its certificate and that of the authority. Storage nodes have a directory of
+     * their own. Returns the name in the certificate.
+     */
+    public String keep(TlsIdentity identity) throws IOException {
+        PeerIdentity holder = identity.self();
+        Path pki = holder.role() == Role.NODE ? places.nodePki() : places.pki();
+        Files.createDirectories(pki);
+        PemFile.write(pki.resolve("ca.crt"), identity.authority());
+        PemFile.write(pki.resolve(holder.commonName() + ".key"), identity.key());
+        PemFile.write(pki.resolve(holder.commonName() + ".crt"), identity.certificate());
+        return holder.commonName();
+    }
+
+    /** The expired certificates of these parts, by file. A part without a file is left out. */
+    public Map<Path, X509Certificate> expired(List<String> parts) throws IOException {
+        Map<Path, X509Certificate> expired = new LinkedHashMap<>();
+        for (String part : parts) {
+            Path file = Path.of(setting(places.config(part), "cert"));
+            if (Files.isRegularFile(file)) {
+                X509Certificate certificate = TlsIdentity.readCertificate(file);
+                if (certificate.getNotAfter().toInstant().isBefore(Instant.now())) {
+                    expired.put(file, certificate);
+                }
+            }
+        }
+        return expired;
+    }
+
+    /** Allows one `cluster create` or `join` at a time. Closing the file ends the lock. */
+    public FileChannel lock() throws IOException {
+        FileChannel file =
+                FileChannel.open(
+                        places.secret().resolve(".lock"),
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.WRITE);
+        if (file.tryLock() == null) {
+            file.close();
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "another `cluster create` or `join` is at work on this machine");
+        }
+        return file;
+    }
+
+    /** A text of YAML in quotes. */
+    public static String quoted(Object value) {
+        return '"' + value.toString().replace("\\", "\\\\").replace("\"", "\\\"") + '"';
+    }
+
+    /** Writes a configuration, unless it exists. */
+    public void write(String name, String part, String... lines) throws IOException {
+        Path file = places.config(name);
+        if (!Files.exists(file)) {
+            String head = "# All settings: keelfs config describe " + part + "\n";
+            String text = head + String.join("\n", lines) + "\n";
+            AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), "rw-r--r--");
+        }
+    }
+}

@@ -1,0 +1,56 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.SecretFile;
+import org.keelfs.crypto.GeneratedPassword;
+
+/**
+ * Reads the password of a volume. The password never comes from the command line, which other users
+ * can see.
+ */
+public final class PasswordFile {
+    private PasswordFile() {}
+
+    /**
+     * Returns the password of a new volume.
+     *
+     * @param given on the command line, or null
+     * @param places with the default
+     */
+    public static byte[] read(@Nullable Path given, Places places) throws IOException {
+        String named = System.getenv("KEELFS_PASSWORD_FILE");
+        return read(given != null ? given : named != null ? Path.of(named) : places.password());
+    }
+
+    /** Writes a new password, durably. A file that exists stays. */
+    public static void generateIfMissing(Path file) throws IOException {
+        if (!Files.exists(file)) {
+            byte[] line = (GeneratedPassword.random() + "\n").getBytes(StandardCharsets.US_ASCII);
+            AtomicFile.write(file, line, "rw-------");
+        }
+    }
+
+    /** Returns the password in a file, without the line end. */
+    public static byte[] read(Path file) throws IOException {
+        SecretFile.requirePrivate(file);
+        byte[] bytes = Files.readAllBytes(file);
+        int length = bytes.length;
+        while (length > 0 && (bytes[length - 1] == '\n' || bytes[length - 1] == '\r')) {
+            length--;
+        }
+        if (length == 0) {
+            throw new CliException(ExitCode.USAGE, "no password in " + file);
+        }
+        byte[] password = Arrays.copyOf(bytes, length);
+        Arrays.fill(bytes, (byte) 0);
+        return password;
+    }
+}

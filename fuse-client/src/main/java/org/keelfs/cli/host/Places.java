@@ -1,0 +1,67 @@
+package org.keelfs.cli.host;
+
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Where the files of a cluster are on this machine. {@code scripts/up} and {@code --dir} keep them
+ * in one directory. The installed package has them where Debian wants them.
+ *
+ * @param conf configuration files
+ * @param pki certificates and keys
+ * @param nodePki certificates and keys of storage nodes, which may not read the others
+ * @param secret passwords of volumes
+ * @param data stores, and the identities of mounts
+ * @param log of parts that run without systemd
+ */
+public record Places(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
+    private static final Path ETC = Path.of("/etc/keelfs");
+    private static final Path VAR = Path.of("/var/lib/keelfs");
+
+    /** Set by the launcher of the installed package. */
+    private static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
+
+    /**
+     * @param dir the directory that has everything; null: the places of the package, or {@code run}
+     *     in a checkout
+     */
+    public static Places of(@Nullable Path dir) {
+        if (dir == null && INSTALLED) {
+            return new Places(
+                    ETC,
+                    VAR.resolve("pki"),
+                    Path.of("/var/lib/keelfs-node"),
+                    ETC.resolve("secret"),
+                    VAR,
+                    Path.of("/var/log/keelfs"));
+        }
+        Path all = (dir == null ? Path.of("run") : dir).toAbsolutePath().normalize();
+        return new Places(
+                all.resolve("conf"),
+                all.resolve("pki"),
+                all.resolve("node-pki"),
+                all.resolve("secret"),
+                all.resolve("data"),
+                all.resolve("log"));
+    }
+
+    /** Configuration file of a part, for example {@code node1}. */
+    public Path config(String name) {
+        return conf.resolve(name + ".yaml");
+    }
+
+    /** Configuration of `status`, `node` and other commands of an administrator. */
+    public Path admin() {
+        return config("admin");
+    }
+
+    /** Configuration of mounts, `put`, `get` and `ls`. */
+    public Path client() {
+        return config("client");
+    }
+
+    /** Password of the volume that these files name. */
+    public Path password() {
+        return secret.resolve("volume.pass");
+    }
+}

@@ -1,0 +1,111 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+
+/** Servers as units of systemd. They start with the machine from now on. */
+public final class SystemdServices implements Services {
+    /** User of the metadata server. The package makes it. */
+    private static final String SERVER_USER = "keelfs:keelfs";
+
+    /** User of the storage nodes: another one, so that they cannot read the server's files. */
+    private static final String NODE_USER = "keelfs-node:keelfs-node";
+
+    private static final Path UNITS = Path.of("/etc/systemd/system");
+
+    private final Places places;
+
+    /** Units that this process has started, by part. */
+    private final Map<Part, String> started = new LinkedHashMap<>();
+
+    SystemdServices(Places places) {
+        this.places = places;
+    }
+
+    @Override
+    public void start(Part part) throws IOException, InterruptedException {
+        String unit = unitOf(part);
+        Files.createDirectories(part.store());
+        String user = isServer(part) ? SERVER_USER : NODE_USER;
+        Path home = isServer(part) ? places.data() : places.nodePki();
+        command("chown", "--recursive", user, home.toString(), part.store().toString());
+        if (!part.store().startsWith(home)) {
+            allow(unit, part.store());
+        }
+        command("systemctl", "enable", "--now", unit);
+        started.put(part, unit);
+    }
+
+    private static boolean isServer(Part part) {
+        return part.command().equals("metadata-server");
+    }
+
+    private static String unitOf(Part part) {
+        return isServer(part)
+                ? "keelfs-metadata.service"
+                : "keelfs-node@" + part.name().replace("node", "") + ".service";
+    }
+
+    /** Lets a unit write to its disk only, and start only when the disk is mounted. */
+    private static void allow(String unit, Path store) throws IOException, InterruptedException {
+        Path directory = Files.createDirectories(UNITS.resolve(unit + ".d"));
+        Files.writeString(
+                directory.resolve("disk.conf"),
+                "[Unit]%nRequiresMountsFor=%s%n[Service]%nReadWritePaths=%s%n"
+                        .formatted(store, store));
+        command("systemctl", "daemon-reload");
+    }
+
+    @Override
+    public void check() {
+        for (Map.Entry<Part, String> each : started.entrySet()) {
+            if (isFailed(each.getValue())) {
+                throw new CliException(
+                        ExitCode.FAILURE,
+                        each.getKey().name() + " has ended: journalctl -u " + each.getValue());
+            }
+        }
+    }
+
+    private static boolean isFailed(String unit) {
+        try {
+            return run("systemctl", "is-failed", "--quiet", unit).code() == 0;
+        } catch (IOException _) {
+            return false;
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
+    }
+
+    @Override
+    public void run() {}
+
+    @Override
+    public void close() {}
+
+    private record Ended(int code, String output) {}
+
+    /** Runs a command and returns its output. Throws when the command fails. */
+    public static String command(String... words) throws IOException, InterruptedException {
+        Ended ended = run(words);
+        if (ended.code != 0) {
+            throw new CliException(
+                    ExitCode.FAILURE, String.join(" ", words) + ": " + ended.output.strip());
+        }
+        return ended.output;
+    }
+
+    private static Ended run(String... words) throws IOException, InterruptedException {
+        Process process = new ProcessBuilder(List.of(words)).redirectErrorStream(true).start();
+        String output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+        return new Ended(process.waitFor(), output);
+    }
+}

@@ -1,0 +1,111 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.Mount;
+import org.keelfs.client.mount.MountConfig;
+import org.keelfs.process.BootWaits;
+import org.keelfs.process.DaemonProcess;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs mount}. */
+@Command(
+        name = "mount",
+        description = {
+            "Mounts a volume and serves it until it is unmounted or stopped by a signal.",
+            "`keelfs umount DIR`, SIGTERM and SIGINT save everything and unmount."
+        })
+public final class MountCommand implements Callable<Integer> {
+    private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
+
+    @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
+    String volume = "";
+
+    @Parameters(paramLabel = "DIR", description = "An existing directory.")
+    Path directory = Path.of("");
+
+    @Option(
+            names = "-o",
+            paramLabel = "OPTIONS",
+            split = ",",
+            description =
+                    "Settings as SETTING=VALUE,...; a setting alone means true. They win over the"
+                            + " environment and the file. `keelfs config describe mount` documents"
+                            + " them.")
+    List<String> options = new ArrayList<>();
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description =
+                    "Configuration of the mount; default: client.yaml in /etc/keelfs, or in"
+                            + " ./run/conf of a checkout.")
+    @Nullable Path config;
+
+    @Override
+    public Integer call() throws IOException {
+        Path mountPoint = mountPoint();
+        MountConfig concluded = settings(mountPoint).conclude();
+        openAllJars();
+        BootWaits.awaitClock(concluded.cert());
+        return Mount.run(
+                concluded,
+                mountPoint,
+                () -> {
+                    LOG.info("{} is mounted at {}", volume, mountPoint);
+                    DaemonProcess.ready();
+                });
+    }
+
+    /**
+     * An upgrade replaces the jars below a running mount. Open ones stay as they were. The search
+     * for a name that does not exist opens all of them.
+     */
+    private static void openAllJars() {
+        var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
+    }
+
+    private ClientSettings settings(Path mountPoint) {
+        Places places = Places.of(null);
+        boolean byDefault = config == null && Files.exists(places.client());
+        var settings = new ClientSettings(byDefault ? places.client() : config);
+        if (byDefault) {
+            // All mounts of this machine share that file, and each needs an identity of its own.
+            String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
+            settings.set("state-dir", places.data().resolve("mounts").resolve(name).toString());
+        }
+        settings.set("volume", volume);
+        options.forEach(settings::setOption);
+        return settings;
+    }
+
+    private Path mountPoint() throws IOException {
+        Path mountPoint = MountTable.pointAt(directory);
+        if (MountTable.typeAt(mountPoint).isPresent()) {
+            throw new CliException(
+                    ExitCode.IN_USE, "something is mounted at " + directory + " already");
+        }
+        if (!Files.exists(mountPoint)) {
+            throw new CliException(ExitCode.NOT_FOUND, "no such directory: " + directory);
+        }
+        if (!Files.isDirectory(mountPoint)) {
+            throw new CliException(ExitCode.USAGE, "not a directory: " + directory);
+        }
+        return mountPoint.toRealPath();
+    }
+}

@@ -1,0 +1,244 @@
+package org.keelfs.cli.mount;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.activity.MountInspector.ProcessActivity;
+import org.keelfs.client.activity.MountInspector.Wait;
+import org.keelfs.report.ClusterReport;
+import org.keelfs.report.ClusterReport.Operations;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs top}. */
+@Command(
+        name = "top",
+        description = {
+            "Shows who uses the file system most, and what they wait for.",
+            "Without DIR all mounts of the cluster; with DIR the processes on that mount.",
+            "On a terminal the list is renewed until Ctrl-C."
+        })
+public final class TopCommand implements Callable<Integer> {
+    private static final String CLEAR_SCREEN = "\033[H\033[2J";
+
+    private static final ProcessActivity NOTHING = new ProcessActivity(0, "", 0, 0, 0);
+
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Parameters(arity = "0..1", paramLabel = "DIR", description = "A directory of a local mount.")
+    @Nullable Path directory;
+
+    @Option(
+            names = "--interval",
+            paramLabel = "SECONDS",
+            defaultValue = "2",
+            description = "Time between two lists; default: 2.")
+    int seconds;
+
+    @Option(names = "--json", description = "Print one JSON list.")
+    boolean json;
+
+    /** The operations of a process in one second. */
+    record ProcessRate(
+            int pid,
+            String program,
+            long operationsPerSecond,
+            long readBytesPerSecond,
+            long writtenBytesPerSecond) {}
+
+    @Override
+    public Integer call() throws Exception {
+        if (seconds < 1 || seconds > 3_600) {
+            throw new CliException(ExitCode.USAGE, "--interval is from 1 to 3600 seconds");
+        }
+        boolean live = !json && System.console() != null && System.console().isTerminal();
+        if (directory == null) {
+            showMounts(live);
+        } else {
+            showProcesses(MountTable.mountOf(directory), live);
+        }
+        return ExitCode.OK;
+    }
+
+    private void showMounts(boolean live) throws Exception {
+        try (var server = admin.connect()) {
+            do {
+                StatusReply status = server.status();
+                if (json) {
+                    JsonOutput.print(ClusterReport.mounts(status));
+                } else {
+                    print(live, mounts(status));
+                }
+            } while (live && pause());
+        }
+    }
+
+    private boolean pause() throws InterruptedException {
+        TimeUnit.SECONDS.sleep(seconds);
+        return true;
+    }
+
+    private static void print(boolean live, List<String> lines) {
+        System.out.print(live ? CLEAR_SCREEN : "");
+        lines.stream().map(Printable::of).forEach(System.out::println);
+    }
+
+    private static List<String> mounts(StatusReply status) {
+        var lines = new ArrayList<String>();
+        lines.add(
+                "%-32s %-10s %10s %10s %9s %9s %9s %9s %9s"
+                        .formatted(
+                                "MOUNT",
+                                "VOLUME",
+                                "READ/s",
+                                "WRITTEN/s",
+                                "OPS/s",
+                                "READ",
+                                "WRITE",
+                                "FSYNC",
+                                "NAMES"));
+        for (ClusterReport.MountSummary mount : ClusterReport.mounts(status)) {
+            Map<String, Operations> operations = mount.operations();
+            lines.add(
+                    "%-32s %-10s %10s %10s %9.0f %9s %9s %9s %9s"
+                            .formatted(
+                                    mount.mount(),
+                                    mount.volume(),
+                                    bytes(operations.get("read")),
+                                    bytes(operations.get("write")),
+                                    operations.values().stream()
+                                            .mapToDouble(Operations::perSecond)
+                                            .sum(),
+                                    time(operations.get("read")),
+                                    time(operations.get("write")),
+                                    time(operations.get("sync")),
+                                    time(operations.get("names"))));
+            for (ClusterReport.Waiting wait : mount.waits()) {
+                lines.add(
+                        "    %s waits %.0f s for %s"
+                                .formatted(wait.operation(), wait.seconds(), wait.waitsFor()));
+            }
+        }
+        lines.add("Times: 99 of 100 operations were faster.");
+        return lines;
+    }
+
+    /** A mount has no operations before its first report. */
+    private static String bytes(@Nullable Operations operations) {
+        return Units.bytes(operations == null ? 0 : operations.bytesPerSecond());
+    }
+
+    private static String time(@Nullable Operations operations) {
+        double ms = operations == null ? 0 : operations.p99Ms();
+        return ms == 0 ? "-" : (ms < 10 ? "%.1f ms" : "%.0f ms").formatted(ms);
+    }
+
+    private void showProcesses(Path mountPoint, boolean live) throws InterruptedException {
+        List<ProcessActivity> before = uses(mountPoint);
+        while (pause()) {
+            List<ProcessActivity> now = uses(mountPoint);
+            List<ProcessRate> rates = rates(before, now, seconds);
+            if (json) {
+                JsonOutput.print(rates);
+            } else {
+                List<String> lines = processes(rates);
+                MountAnswers.ask(mountPoint, MountInspector.WAITS, Wait[].class)
+                        .forEach(
+                                wait ->
+                                        lines.add(
+                                                "process %d (%s) waits %.0f s for %s"
+                                                        .formatted(
+                                                                wait.pid(),
+                                                                wait.program(),
+                                                                wait.seconds(),
+                                                                wait.waitsFor())));
+                print(live, lines);
+            }
+            if (!live) {
+                return;
+            }
+            before = now;
+        }
+    }
+
+    private static List<ProcessActivity> uses(Path mountPoint) {
+        return MountAnswers.ask(mountPoint, MountInspector.PROCESSES, ProcessActivity[].class);
+    }
+
+    /** The busiest first; processes that did nothing are left out. */
+    static List<ProcessRate> rates(
+            List<ProcessActivity> before, List<ProcessActivity> now, int seconds) {
+        Map<Integer, ProcessActivity> old =
+                before.stream()
+                        .collect(Collectors.toMap(ProcessActivity::pid, Function.identity()));
+        Set<Integer> living = now.stream().map(ProcessActivity::pid).collect(Collectors.toSet());
+        // The earlier counts of a process that has ended move to the line with pid 0.
+        ProcessActivity endedBefore =
+                before.stream()
+                        .filter(use -> use.pid() == 0 || !living.contains(use.pid()))
+                        .reduce(NOTHING, TopCommand::together);
+        return now.stream()
+                .map(
+                        use -> {
+                            ProcessActivity first =
+                                    use.pid() == 0
+                                            ? endedBefore
+                                            : old.getOrDefault(use.pid(), NOTHING);
+                            return new ProcessRate(
+                                    use.pid(),
+                                    use.program(),
+                                    (use.operations() - first.operations()) / seconds,
+                                    (use.readBytes() - first.readBytes()) / seconds,
+                                    (use.writtenBytes() - first.writtenBytes()) / seconds);
+                        })
+                .filter(rate -> rate.operationsPerSecond > 0)
+                .sorted(Comparator.comparingLong(ProcessRate::operationsPerSecond).reversed())
+                .toList();
+    }
+
+    private static ProcessActivity together(ProcessActivity one, ProcessActivity other) {
+        return new ProcessActivity(
+                0,
+                "",
+                one.operations() + other.operations(),
+                one.readBytes() + other.readBytes(),
+                one.writtenBytes() + other.writtenBytes());
+    }
+
+    private static List<String> processes(List<ProcessRate> rates) {
+        var lines = new ArrayList<String>();
+        lines.add(
+                "%8s %-16s %9s %12s %12s"
+                        .formatted("PID", "PROGRAM", "OPS/s", "READ/s", "WRITTEN/s"));
+        for (ProcessRate rate : rates) {
+            lines.add(
+                    "%8d %-16s %9d %12s %12s"
+                            .formatted(
+                                    rate.pid,
+                                    rate.program,
+                                    rate.operationsPerSecond,
+                                    Units.bytes(rate.readBytesPerSecond),
+                                    Units.bytes(rate.writtenBytesPerSecond)));
+        }
+        return lines;
+    }
+}

@@ -1,0 +1,98 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs umount}. */
+@Command(
+        name = "umount",
+        description = {
+            "Unmounts, and waits until everything is saved. Fails while a program uses the mount.",
+            "A mount whose process is dead is taken away."
+        })
+public final class UmountCommand implements Callable<Integer> {
+    /** Longer than the mount itself waits: it gives up after 30 s without progress. */
+    private static final long END_TIMEOUT_S = 55;
+
+    /** The kernel first sends dirty pages to the process of the mount. */
+    private static final long COMMAND_TIMEOUT_S = 60;
+
+    @Parameters(paramLabel = "DIR", description = "Mount point.")
+    Path directory = Path.of("");
+
+    @Override
+    public Integer call() throws IOException, InterruptedException {
+        Path mountPoint = MountTable.pointAt(directory);
+        Optional<String> type = MountTable.typeAt(mountPoint);
+        if (type.isEmpty() || !type.get().startsWith("fuse")) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND, "nothing of Keelfs is mounted at " + directory);
+        }
+        Optional<ProcessHandle> process = MountTable.processOf(mountPoint);
+        unmount(mountPoint, process.isEmpty());
+        if (process.isPresent()) {
+            awaitEnd(process.get());
+        }
+        return ExitCode.OK;
+    }
+
+    /** Without a mount, its process saves everything and ends. */
+    private void awaitEnd(ProcessHandle process) throws InterruptedException {
+        try {
+            process.onExit().get(END_TIMEOUT_S, TimeUnit.SECONDS);
+        } catch (java.util.concurrent.ExecutionException
+                | java.util.concurrent.TimeoutException _) {
+            throw new CliException(
+                    ExitCode.UNSAVED,
+                    "process "
+                            + process.pid()
+                            + " still saves what was written to "
+                            + directory
+                            + "; its log names the files that are not saved");
+        }
+    }
+
+    /**
+     * @param dead the process of the mount is gone: programs that use the mount do not matter
+     */
+    private void unmount(Path mountPoint, boolean dead) throws IOException, InterruptedException {
+        boolean root = Files.getOwner(Path.of("/proc/self")).getName().equals("root");
+        List<String> command =
+                new ArrayList<>(
+                        root ? List.of("umount", "--internal-only") : List.of("fusermount3", "-u"));
+        if (dead) {
+            command.add(root ? "-l" : "-z");
+        }
+        command.addAll(List.of("--", mountPoint.toString()));
+        Process process = new ProcessBuilder(command).redirectErrorStream(true).start();
+        if (!process.waitFor(COMMAND_TIMEOUT_S, TimeUnit.SECONDS)) {
+            process.destroyForcibly();
+            throw new CliException(
+                    ExitCode.FAILURE, "no end after " + COMMAND_TIMEOUT_S + " s: " + command);
+        }
+        if (process.exitValue() != 0) {
+            String said =
+                    new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            throw said.contains("busy")
+                    ? new CliException(
+                            ExitCode.IN_USE,
+                            directory
+                                    + " is in use; fuser -vm "
+                                    + directory
+                                    + " names the programs")
+                    : new CliException(ExitCode.FAILURE, "could not unmount: " + said.strip());
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.Owner;
+import org.keelfs.cli.host.Places;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.mount.ClientStack;
+import org.keelfs.model.Caller;
+import picocli.CommandLine.Option;
+
+/** A client without a mount, for one command. */
+final class VolumeSession implements AutoCloseable {
+    private static final int UMASK = 022;
+
+    private final ClientStack stack;
+    private final VolumeFiles files;
+
+    /** Options of commands that work on the files of a volume. */
+    static final class Options {
+        @Option(
+                names = "--dir",
+                paramLabel = "DIR",
+                description = {
+                    "A directory that scripts/up or `keelfs cluster` made;",
+                    "default: /etc/keelfs, or ./run in a checkout."
+                })
+        @Nullable Path dir;
+
+        @Option(
+                names = "--config",
+                paramLabel = "FILE",
+                description = "Configuration of a mount; default: client.yaml of that directory.")
+        @Nullable Path config;
+
+        @Option(
+                names = "--volume",
+                paramLabel = "VOLUME",
+                description = "Name of the volume; default: the one of the configuration.")
+        @Nullable String volume;
+
+        VolumeSession open() throws IOException {
+            var settings = new ClientSettings(config == null ? Places.of(dir).client() : config);
+            if (volume != null) {
+                settings.set("volume", volume);
+            }
+            // Each command has an identity of its own: several commands may run at once, and beside
+            // mounts.
+            Path stateDir = Files.createTempDirectory("keelfs-client-");
+            settings.set("state-dir", stateDir.toString());
+            // At the end of the process, also by Ctrl-C.
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
+            ClientStack stack = ClientStack.open(settings.conclude());
+            Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
+            return new VolumeSession(stack);
+        }
+    }
+
+    private VolumeSession(ClientStack stack) throws IOException {
+        this.stack = stack;
+        int pid = Math.toIntExact(ProcessHandle.current().pid());
+        this.files = new VolumeFiles(stack.fileSystem(), new Call(caller(), pid, UMASK, true));
+    }
+
+    VolumeFiles files() {
+        return files;
+    }
+
+    /** The user of this command. */
+    private static Caller caller() throws IOException {
+        Owner user = Owner.ofThisProcess();
+        for (String line : Files.readAllLines(Path.of("/proc/self/status"))) {
+            if (line.startsWith("Groups:")) {
+                Stream<String> groups = Stream.of(line.split("\\s+")).skip(1);
+                return new Caller(
+                        user.uid(),
+                        user.gid(),
+                        groups.mapToInt(Integer::parseUnsignedInt).toArray());
+            }
+        }
+        throw new IOException("/proc/self/status names no groups");
+    }
+
+    @Override
+    public void close() {
+        List<String> unsaved;
+        try {
+            unsaved = stack.flush();
+        } finally {
+            stack.close();
+        }
+        if (!unsaved.isEmpty()) {
+            throw new CliException(
+                    ExitCode.UNSAVED, "could not save " + String.join(", ", unsaved));
+        }
+    }
+
+    private static void remove(Path directory) {
+        try (Stream<Path> all = Files.walk(directory)) {
+            for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
+                Files.deleteIfExists(path);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

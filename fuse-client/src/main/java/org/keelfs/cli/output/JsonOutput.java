@@ -1,0 +1,36 @@
+package org.keelfs.cli.output;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.util.HexFormat;
+import org.keelfs.base.Printable;
+
+/** Output for programs. Stateless. */
+public final class JsonOutput {
+    private JsonOutput() {}
+
+    /** Prints a value of records and lists as JSON. */
+    public static void print(Object value) {
+        System.out.println(text(value));
+    }
+
+    public static String text(Object value) {
+        try {
+            String json =
+                    new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(value);
+            // Jackson escapes only the control characters below the space.
+            var text = new StringBuilder();
+            for (int i = 0; i < json.length(); i++) {
+                char c = json.charAt(i);
+                if (c > ' ' && Printable.isControl(c)) {
+                    text.append("\\u").append(HexFormat.of().toHexDigits(c));
+                } else {
+                    text.append(c);
+                }
+            }
+            return text.toString();
+        } catch (JsonProcessingException e) {
+            throw new IllegalStateException("records always become JSON", e);
+        }
+    }
+}

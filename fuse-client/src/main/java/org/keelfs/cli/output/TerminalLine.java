@@ -1,0 +1,84 @@
+package org.keelfs.cli.output;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import org.keelfs.base.Printable;
+
+/**
+ * One line on standard error that is written again and again. Shows nothing when standard error is
+ * no terminal. Used by one thread.
+ */
+public final class TerminalLine {
+    private static final String CLEAR = "\r\033[K";
+    private static final int BAR = 20;
+
+    private final boolean shown = isTerminal();
+    private long firstDone;
+    private long lastDone;
+    private long sinceNs;
+
+    private static boolean isTerminal() {
+        try {
+            String file = Path.of("/proc/self/fd/2").toRealPath().toString();
+            return file.startsWith("/dev/pts/") || file.startsWith("/dev/tty");
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    public boolean isShown() {
+        return shown;
+    }
+
+    /** Replaces the line. */
+    public void show(String line) {
+        if (shown) {
+            System.err.print(CLEAR + Printable.of(line));
+        }
+    }
+
+    /** The last line stays on the terminal. */
+    public void end(String line) {
+        if (shown) {
+            System.err.println(CLEAR + Printable.of(line));
+        }
+    }
+
+    /**
+     * Shows a bar, a text, and the time that is left at the speed so far.
+     *
+     * @param done smaller than before: something new has begun
+     * @param total 0 if unknown
+     */
+    public void show(long done, long total, String text) {
+        long nowNs = System.nanoTime();
+        if (done < lastDone || sinceNs == 0) {
+            sinceNs = nowNs;
+            firstDone = done;
+        }
+        lastDone = done;
+        long more = done - firstDone;
+        String left =
+                more == 0 || total == 0
+                        ? ""
+                        : ", %s left"
+                                .formatted(time((nowNs - sinceNs) / 1e9 / more * (total - done)));
+        show(bar(done, total) + " " + text + left);
+    }
+
+    /** Minutes and seconds. */
+    static String time(double seconds) {
+        long whole = Math.round(seconds);
+        return "%d:%02d".formatted(whole / 60, whole % 60);
+    }
+
+    /** A bar such as {@code [=====> ]}. */
+    public static String bar(long done, long total) {
+        int filled = (int) (total == 0 ? BAR : Math.min(done, total) * BAR / total);
+        return "["
+                + "=".repeat(filled)
+                + (filled < BAR ? ">" : "")
+                + " ".repeat(Math.max(0, BAR - filled - 1))
+                + "]";
+    }
+}

@@ -1,0 +1,68 @@
+package org.keelfs.client.api;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A change of attributes (setattr). Null leaves a value as it is.
+ *
+ * @param mode permission bits (low 12)
+ * @param size new size in bytes: truncation or extension
+ * @param atimeNs nanoseconds since 1970; {@link #NOW} for the daemon's clock
+ * @param mtimeNs likewise
+ * @param ctimeNs likewise
+ * @param handle open handle of a truncation (ftruncate), 0 for none
+ * @param killSuidGid clear setuid, and setgid of a group-executable file (FATTR_KILL_SUIDGID)
+ */
+public record AttributeChange(
+        @Nullable Integer mode,
+        @Nullable Integer uid,
+        @Nullable Integer gid,
+        @Nullable Long size,
+        @Nullable Long atimeNs,
+        @Nullable Long mtimeNs,
+        @Nullable Long ctimeNs,
+        long handle,
+        boolean killSuidGid) {
+    /** Stands for the current time of the daemon. */
+    public static final long NOW = Long.MIN_VALUE;
+
+    private static final long SECOND_NS = 1_000_000_000L;
+
+    /** Clears setuid and setgid and changes nothing else. */
+    public static final AttributeChange KILL_SUIDGID =
+            new AttributeChange(null, null, null, null, null, null, null, 0, true);
+
+    /**
+     * Nanoseconds since 1970. A time outside the years 1677 to 2262 becomes the nearest one inside.
+     */
+    public static long timeNs(long seconds, long nanoseconds) {
+        long limit = Long.MAX_VALUE / SECOND_NS - 1;
+        return Math.clamp(seconds, -limit, limit) * SECOND_NS + nanoseconds;
+    }
+
+    /**
+     * Whether an open handle changes only the size and the time of the change, as write(2) does.
+     * The kernel has checked the handle.
+     */
+    public boolean isLikeWrite() {
+        boolean touches = mtimeNs == null || mtimeNs == NOW;
+        return size != null
+                && handle != 0
+                && touches
+                && mode == null
+                && uid == null
+                && gid == null
+                && atimeNs == null;
+    }
+
+    public boolean isEmpty() {
+        return mode == null
+                && uid == null
+                && gid == null
+                && size == null
+                && atimeNs == null
+                && mtimeNs == null
+                && ctimeNs == null
+                && !killSuidGid;
+    }
+}

@@ -1,0 +1,49 @@
+package org.keelfs.client.api;
+
+import java.util.function.Consumer;
+import org.keelfs.base.Errno;
+import org.keelfs.model.Caller;
+import org.keelfs.model.LinuxCapability;
+
+/**
+ * The caller of an operation, and whether the current thread may wait.
+ *
+ * <p>An operation first runs on the adapter's reader thread, with {@link #mayBlock()} false. When
+ * it has to wait, it throws {@link WouldBlock} before it has changed anything. The adapter then
+ * runs it again with {@code mayBlock()} true, on a thread that may wait. There an interrupt of the
+ * thread (FUSE_INTERRUPT) ends the wait with EINTR. Decision 0121 has the reason.
+ *
+ * @param pid process id for messages and locks, 0 if unknown
+ * @param umask of the caller, for calls that create inodes
+ */
+public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
+    /**
+     * Answers the program with an error while the call goes on. Bound by the adapter for the thread
+     * of the call.
+     */
+    public static final ScopedValue<Consumer<Errno>> EARLY_ANSWER = ScopedValue.newInstance();
+
+    /**
+     * The program need not wait for the end of a step that must not end half-way: later calls on
+     * the same file wait for its lock.
+     *
+     * @param errno EINTR when the program was killed, EIO at the deadline
+     */
+    public static void answerEarly(Errno errno) {
+        if (EARLY_ANSWER.isBound()) {
+            EARLY_ANSWER.get().accept(errno);
+        }
+    }
+
+    /** Whether to clear setuid and setgid, in calls where the kernel does not say this. */
+    public boolean mustKillSuidGid() {
+        return !caller.has(LinuxCapability.FSETID);
+    }
+
+    /** Called before everything that can wait. Throws {@link WouldBlock} on a reader thread. */
+    public void beforeWait() {
+        if (!mayBlock) {
+            throw new WouldBlock();
+        }
+    }
+}

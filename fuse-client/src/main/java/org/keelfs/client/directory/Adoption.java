@@ -1,0 +1,176 @@
+package org.keelfs.client.directory;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.InodeId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Decides when this mount takes over an existing directory, to create and remove names there
+ * itself. This happens at the second change within a short time. The mount then gets the WRITE
+ * lease and reads the names. Directories that it creates are its own from the start.
+ *
+ * <p>Busy mounts take turns with a directory. Where a turn has few changes, the server decides them
+ * in fewer messages. So the mount pauses after such turns. Guarded by itself, never while waiting.
+ */
+public final class Adoption {
+    private static final Logger LOG = LoggerFactory.getLogger(Adoption.class);
+
+    /** Two changes within this time count as the beginning of many. */
+    private static final long TOGETHER_NS = 2_000_000_000L;
+
+    /** A program in a loop makes its next change within this time, also on a busy host. */
+    private static final long NEXT_CHANGE_NS = 3_000_000;
+
+    /**
+     * A look at a directory this soon after a change is taken for the beginning of the next one.
+     * The change itself may have waited for a turn.
+     */
+    private static final long LOOK_NS = 50_000_000;
+
+    /** A turn with fewer changes is short: it did not pay for the move of the lease. */
+    private static final int CHANGES_MIN = 4;
+
+    /**
+     * Short turns in a row without a pause. The first turns are short until the server has noticed
+     * the contention.
+     */
+    private static final int SHORT_TURNS_FREE = 4;
+
+    /** The first pause. It doubles with each further short turn, up to 1.28 s. */
+    private static final long PAUSE_NS = 10_000_000;
+
+    private static final int DOUBLINGS_MAX = 7;
+
+    /** Directories remembered; about 100 bytes each. */
+    private static final int REMEMBERED_MAX = 10_000;
+
+    /** Changes and turns of this mount in one directory. */
+    private static final class Seen {
+        long lastChangeNs = Long.MIN_VALUE / 2;
+        long pauseEndNs = Long.MIN_VALUE / 2;
+        int changesInTurn;
+        int shortTurns;
+
+        /** Another mount has taken the directory away from this one. */
+        boolean shared;
+    }
+
+    private final NamespaceWriter names;
+    private final Leases leases;
+
+    private final DirectoryOperations directories;
+    private final Map<InodeId, Seen> seen =
+            new LinkedHashMap<>() {
+                private static final long serialVersionUID = 1L;
+
+                @Override
+                protected boolean removeEldestEntry(Map.Entry<InodeId, Seen> eldest) {
+                    return size() > REMEMBERED_MAX;
+                }
+            };
+
+    public Adoption(Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
+        this.names = writer;
+        this.leases = leases;
+        this.directories = directories;
+    }
+
+    /**
+     * Does all that may wait, before commands that change these directories. Takes them over where
+     * that pays off.
+     */
+    public void beforeChange(Call call, InodeId one, InodeId other) {
+        if (!names.hasRoom()) {
+            call.beforeWait();
+            names.awaitRoom();
+        }
+        beforeChange(call, one);
+        if (!other.equals(one)) {
+            beforeChange(call, other);
+        }
+    }
+
+    /** Many changes of this directory are about to come. The first one takes it over. */
+    public synchronized void expectChanges(InodeId directory) {
+        seen.computeIfAbsent(directory, _ -> new Seen()).lastChangeNs = System.nanoTime();
+    }
+
+    private void beforeChange(Call call, InodeId directory) {
+        if (!names.isEnabled()) {
+            return;
+        }
+        boolean owned = directories.isOwned(directory);
+        if (!owned) {
+            call.beforeWait();
+            owned = isDue(directory, TOGETHER_NS, false) && takeOver(call, directory);
+        }
+        leases.expectUse(directory, NEXT_CHANGE_NS);
+        synchronized (this) {
+            Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
+            s.lastChangeNs = System.nanoTime();
+            s.changesInTurn += owned ? 1 : 0;
+        }
+    }
+
+    /**
+     * The kernel asks for the attributes of a directory and for a name before each change. A
+     * request for READ would end the other mount's turn at once. So a mount that takes turns asks
+     * for WRITE here.
+     */
+    public void beforeLook(Call call, InodeId directory) {
+        if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, LOOK_NS, true)) {
+            call.beforeWait();
+            boolean _ = takeOver(call, directory);
+        }
+    }
+
+    private synchronized boolean isDue(
+            InodeId directory, long changedWithinNs, boolean onlyIfShared) {
+        Seen s = seen.get(directory);
+        long now = System.nanoTime();
+        return s != null
+                && (s.shared || !onlyIfShared)
+                && now - s.lastChangeNs <= changedWithinNs
+                && now - s.pauseEndNs >= 0;
+    }
+
+    private boolean takeOver(Call call, InodeId directory) {
+        try {
+            directories.own(call, directory);
+            return true;
+        } catch (FsException e) {
+            if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
+                throw e; // The time of this call is over.
+            }
+            LOG.debug("{} is not taken over: {}", directory, e.getMessage());
+            return false;
+        } finally {
+            leases.expectUse(directory, NEXT_CHANGE_NS);
+        }
+    }
+
+    /** The mount returns a lease. */
+    public synchronized void onReturned(InodeId inode, LeaseMode held) {
+        Seen s = held == LeaseMode.WRITE ? seen.get(inode) : null;
+        if (s == null) {
+            return;
+        }
+        s.shared = true;
+        s.shortTurns =
+                s.changesInTurn >= CHANGES_MIN
+                        ? 0
+                        : Math.min(s.shortTurns + 1, SHORT_TURNS_FREE + DOUBLINGS_MAX + 1);
+        s.changesInTurn = 0;
+        if (s.shortTurns > SHORT_TURNS_FREE) {
+            s.pauseEndNs = System.nanoTime() + (PAUSE_NS << (s.shortTurns - SHORT_TURNS_FREE - 1));
+        }
+    }
+}

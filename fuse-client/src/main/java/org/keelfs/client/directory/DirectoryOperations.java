@@ -1,0 +1,367 @@
+package org.keelfs.client.directory;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.DirectorySink;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.Opened;
+import org.keelfs.client.cache.CachedDirectory;
+import org.keelfs.client.cache.CachedDirectory.Child;
+import org.keelfs.client.cache.CachedDirectory.Listed;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.cache.NameFilter;
+import org.keelfs.client.inode.DirectoryPage;
+import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.Handles;
+import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.kernel.KernelNames;
+import org.keelfs.client.kernel.MovedFiles;
+import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
+import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
+import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
+
+/**
+ * Listings of directories. A cookie is the position of an entry, shifted past those of "." and
+ * "..". Positions are never used again. So a listing stays correct while entries come and go, and a
+ * cookie is valid in a new handle too.
+ */
+public final class DirectoryOperations {
+    private static final Name DOT = Name.of(".");
+    private static final Name DOT_DOT = Name.of("..");
+
+    /** Cookies 1 and 2 belong to "." and "..". */
+    private static final int COOKIE_SHIFT = 2;
+
+    /**
+     * Entries of one request: about 100 KiB with attributes, less than a millisecond of the server.
+     */
+    private static final int PAGE_ENTRIES = 512;
+
+    /**
+     * Pages that are read to take over a directory. Names of a larger one are learnt one by one.
+     */
+    private static final int LOAD_PAGES_MAX = 8;
+
+    /** These pages take up to this long. */
+    private static final long LOAD_NS = 20_000_000;
+
+    private final Leases leases;
+    private final MetadataCache cache;
+    private final FileStates states;
+    private final NamespaceClient namespace;
+    private final Handles handles;
+    private final KernelNames kernelNames;
+    private final MovedFiles moved;
+    private final InodeReader reader;
+
+    public DirectoryOperations(
+            Leases leases,
+            MetadataCache cache,
+            FileStates states,
+            NamespaceClient namespace,
+            Handles handles,
+            KernelNames kernelNames,
+            MovedFiles moved,
+            InodeReader reader) {
+        this.leases = leases;
+        this.cache = cache;
+        this.states = states;
+        this.namespace = namespace;
+        this.handles = handles;
+        this.kernelNames = kernelNames;
+        this.moved = moved;
+        this.reader = reader;
+    }
+
+    public Opened open(Call call, InodeId inode) {
+        if (!reader.attributes(call, inode).isDirectory()) {
+            throw new FsException(Errno.ENOTDIR);
+        }
+        try (FileState state = states.locked(call, inode)) {
+            // An open directory outlives its name, as a file does.
+            state.onOpen(false, false);
+            var handle = new FileHandle(inode, 0, false, state.errors.toldBefore());
+            return new Opened(handles.add(handle), false, false, false);
+        }
+    }
+
+    public void read(
+            Call call, InodeId inode, long handle, long cookie, boolean plus, DirectorySink sink) {
+        if (cookie < 1) {
+            handles.endStream(handle);
+            if (!sink.add(DOT, inode, FileType.DIRECTORY, 1, null)) {
+                return;
+            }
+        }
+        long position = Math.max(0, cookie - COOKIE_SHIFT);
+        long end = streamEnd(call, inode, handle, position, plus);
+        if (cookie < COOKIE_SHIFT) {
+            InodeId parent = reader.knownParent(inode);
+            InodeId shown = parent == null ? inode : parent;
+            if (!sink.add(DOT_DOT, shown, FileType.DIRECTORY, COOKIE_SHIFT, null)) {
+                return;
+            }
+        }
+        while (position < end) {
+            CachedDirectory cached = complete(inode);
+            Listed next =
+                    cached == null
+                            ? firstAfter(page(call, inode, handle, position, plus), position)
+                            : cached.after(position);
+            if (next == null || next.child().position() > end || !add(inode, next, plus, sink)) {
+                return;
+            }
+            position = next.child().position();
+        }
+    }
+
+    /** Position of the last entry that the stream shows. */
+    private long streamEnd(Call call, InodeId inode, long handle, long position, boolean plus) {
+        Long known = handles.streamEnd(handle);
+        if (known != null) {
+            return known;
+        }
+        CachedDirectory cached = complete(inode);
+        long end = cached == null ? -1 : cached.lastPosition();
+        if (end < 0) {
+            return page(call, inode, handle, position, plus).lastPosition();
+        }
+        handles.beginStream(handle, end);
+        return end;
+    }
+
+    private @Nullable CachedDirectory complete(InodeId inode) {
+        if (!leases.covers(inode, LeaseMode.READ)) {
+            return null;
+        }
+        CachedDirectory cached = cache.directoryIfPresent(inode);
+        return cached != null && cached.isComplete() ? cached : null;
+    }
+
+    private static @Nullable Listed firstAfter(DirectoryPage page, long position) {
+        List<Listed> entries = page.entries();
+        int from = 0;
+        int to = entries.size();
+        while (from < to) {
+            int middle = (from + to) >>> 1;
+            if (entries.get(middle).child().position() > position) {
+                to = middle;
+            } else {
+                from = middle + 1;
+            }
+        }
+        return from < entries.size() ? entries.get(from) : null;
+    }
+
+    /**
+     * Adds one entry, with attributes only while the directory's lease covers the name. An older
+     * page may show a removed name, and the kernel must not learn this name as present.
+     */
+    private boolean add(InodeId directory, Listed listed, boolean plus, DirectorySink sink) {
+        if (!sink.hasRoom(listed.name())) {
+            // Check first: after knownEntry, a recall waits for the kernel to get the attributes.
+            return false;
+        }
+        Child child = listed.child();
+        Entry entry = plus ? knownEntry(directory, listed) : null;
+        return sink.add(
+                listed.name(), child.inode(), child.type(), child.position() + COOKIE_SHIFT, entry);
+    }
+
+    private @Nullable Entry knownEntry(InodeId directory, Listed listed) {
+        if (!leases.covers(directory, LeaseMode.READ)) {
+            return null;
+        }
+        CachedDirectory cached = cache.directoryIfPresent(directory);
+        Child known = cached == null ? null : cached.find(listed.name());
+        if (known == null || !known.inode().equals(listed.child().inode())) {
+            return null;
+        }
+        CachedInode inode = reader.cached(known.inode());
+        if (inode == null) {
+            return null;
+        }
+        Attributes attributes = reader.overlay(inode.attributes());
+        moved.onTold(attributes.inode(), directory, listed.name());
+        long nameValidNs = kernelNames.tell(directory, listed.name());
+        return new Entry(attributes, nameValidNs, reader.validNs(attributes));
+    }
+
+    // ---- pages from the server ----
+
+    private DirectoryPage page(Call call, InodeId inode, long handle, long position, boolean plus) {
+        DirectoryPage kept = handles.page(handle);
+        if (kept != null && kept.covers(position)) {
+            return kept;
+        }
+        call.beforeWait();
+        DirectoryPage page = fetch(entriesBehind(inode, position).setAttributes(plus));
+        handles.keepPage(handle, page);
+        return page;
+    }
+
+    private static ReadDirectoryRequest.Builder entriesBehind(InodeId directory, long position) {
+        return ReadDirectoryRequest.newBuilder()
+                .setInode(directory.value())
+                .setAfterPosition(position)
+                .setLimit(PAGE_ENTRIES);
+    }
+
+    private DirectoryPage fetch(ReadDirectoryRequest.Builder request) {
+        var inode = new InodeId(request.getInode());
+        long position = request.getAfterPosition();
+        CachedDirectory cached = cache.directory(inode);
+        long ticket = cached.ticket();
+        ReadDirectoryReply reply =
+                namespace.readDirectory(request, r -> learn(inode, cached, ticket, position, r));
+        if (reply.getErrno() != 0) {
+            Errno errno = Errno.of(reply.getErrno());
+            throw new FsException(errno == Errno.ENOENT ? Errno.ESTALE : errno);
+        }
+        List<Listed> listed =
+                reply.getEntriesList().stream().map(DirectoryOperations::listed).toList();
+        long last = reply.getNextPosition() - 1;
+        return new DirectoryPage(position, listed, reply.getEnd(), last);
+    }
+
+    /** Caches what the leases of a page cover. On the event loop. */
+    private void learn(
+            InodeId directory,
+            CachedDirectory cached,
+            long ticket,
+            long after,
+            ReadDirectoryReply reply) {
+        leases.onGrant(reply.getLease(), () -> learnNames(cached, ticket, after, reply));
+        for (DirectoryEntry entry : reply.getEntriesList()) {
+            learnInode(entry);
+            cache.sawAt(
+                    new InodeId(entry.getInode()),
+                    directory,
+                    Name.of(entry.getName().toByteArray()));
+        }
+    }
+
+    private static void learnNames(
+            CachedDirectory cached, long ticket, long after, ReadDirectoryReply reply) {
+        long last = after;
+        for (DirectoryEntry entry : reply.getEntriesList()) {
+            Listed listed = listed(entry);
+            cached.learn(ticket, listed.name(), listed.child());
+            last = entry.getPosition();
+        }
+        if (reply.getParent() != 0) {
+            cached.learnParent(new InodeId(reply.getParent()));
+        }
+        cached.learnNextPosition(ticket, reply.getNextPosition());
+        cached.learnListed(ticket, after, reply.getEnd() ? CachedDirectory.END : last);
+    }
+
+    /**
+     * Caches entries behind a position, with their attributes. Other mounts give back their leases
+     * for that. Waits.
+     *
+     * @param entries number of them; each 512 take a call
+     * @param mode of the leases on all entries but directories
+     * @return position of the last one
+     */
+    long loadBehind(InodeId directory, long position, int entries, LeaseMode mode) {
+        long last = position;
+        for (int left = entries; left > 0; left -= PAGE_ENTRIES) {
+            var request = entriesBehind(directory, last).setAttributes(true).setRecall(true);
+            request.setWrite(mode == LeaseMode.WRITE).setLimit(Math.min(left, PAGE_ENTRIES));
+            List<Listed> listed = fetch(request).entries();
+            last = listed.isEmpty() ? last : listed.getLast().child().position();
+        }
+        return last;
+    }
+
+    /**
+     * Caches entries behind a position, and the attributes that no other mount is changing. Waits.
+     *
+     * @param entries number of them, 512 at most
+     */
+    void listBehind(InodeId directory, long position, int entries) {
+        var _ = fetch(entriesBehind(directory, position).setAttributes(true).setLimit(entries));
+    }
+
+    /** Whether this mount can decide changes of the directory itself. */
+    boolean isOwned(InodeId directory) {
+        CachedDirectory cached = cache.directoryIfPresent(directory);
+        CachedInode inode = cache.inode(directory);
+        return cached != null
+                && cached.nextPosition() > 0
+                && inode != null
+                && inode.xattrs() != null
+                && leases.covers(directory, LeaseMode.WRITE);
+    }
+
+    /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
+    void own(Call call, InodeId directory) {
+        try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, false)) {
+            leases.expectUse(directory, LOAD_NS);
+        }
+        var _ = reader.xattrs(call, directory);
+        load(directory);
+    }
+
+    /**
+     * Reads the names of a directory into the cache; of a large one only the first. A mount that
+     * takes turns with others reads only the names that are new since its last turn.
+     */
+    private void load(InodeId inode) {
+        CachedDirectory cached = cache.directory(inode);
+        long ticket = cached.ticket();
+        boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
+        boolean inTurns = !known && leases.isContended(inode);
+        NameFilter seen = inTurns ? cache.namesSeen(inode) : null;
+        long position = seen == null ? 0 : seen.listedTo();
+        for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
+            DirectoryPage page = fetch(entriesBehind(inode, position));
+            known = page.end();
+            position = known ? page.lastPosition() : page.endsAt();
+            if (inTurns && seen == null && !known) {
+                seen = cache.beginNamesSeen(inode);
+            }
+            if (seen != null) {
+                seen.onListed(page.entries(), position);
+            }
+        }
+        if (seen != null && known) {
+            cached.learnNames(ticket, seen);
+        }
+    }
+
+    private void learnInode(DirectoryEntry e) {
+        if (e.hasAttributes() && e.hasLease()) {
+            reader.learn(
+                    e.getLease(),
+                    () ->
+                            InodeReader.decode(
+                                    e.getAttributes(),
+                                    e.getXattrsList(),
+                                    e.getXattrsComplete(),
+                                    e.getSymlinkTarget()));
+        }
+    }
+
+    private static Listed listed(DirectoryEntry e) {
+        return new Listed(
+                Name.of(e.getName().toByteArray()),
+                new Child(
+                        new InodeId(e.getInode()), FileType.ofMode(e.getType()), e.getPosition()));
+    }
+}

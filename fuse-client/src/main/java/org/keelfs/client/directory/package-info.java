@@ -1,0 +1,5 @@
+/** Listings, delegations and prefetch of directories. */
+@NullMarked
+package org.keelfs.client.directory;
+
+import org.jspecify.annotations.NullMarked;

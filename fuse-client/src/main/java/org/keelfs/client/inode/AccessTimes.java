@@ -1,0 +1,77 @@
+package org.keelfs.client.inode;
+
+import org.keelfs.base.Clock;
+import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.inode.Handles.FileHandle;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+
+/**
+ * Access times by the rule of relatime (relatime_need_update of fs/inode.c), for reads that reach
+ * the daemon. Programs of this mount see a new access time at once. The server gets it in the
+ * background, so a read costs no round trip. The return of a WRITE lease sends it first; the end of
+ * a READ lease drops it.
+ */
+public final class AccessTimes {
+    /** A read after this time changes the access time even when the file has not changed. */
+    private static final long DAY_NS = 24 * 3600 * 1_000_000_000L;
+
+    private final FileStates states;
+    private final Clock clock;
+    private final AccessRule rule;
+    private final Handles handles;
+    private final InodeReader reader;
+    private final WriteBacks writeBacks;
+
+    /**
+     * @param rule of the mount
+     */
+    public AccessTimes(
+            FileStates states,
+            Clock clock,
+            AccessRule rule,
+            Handles handles,
+            InodeReader reader,
+            WriteBacks writeBacks) {
+        this.states = states;
+        this.clock = clock;
+        this.rule = rule;
+        this.handles = handles;
+        this.reader = reader;
+        this.writeBacks = writeBacks;
+    }
+
+    /**
+     * @param handle that was read; 0: none
+     */
+    public void onRead(Call call, InodeId inode, long handle) {
+        CachedInode known = reader.cached(inode);
+        FileHandle open = handles.file(handle);
+        int flags = open == null ? 0 : open.flags;
+        if (known == null || !isDue(reader.overlay(known.attributes()), flags)) {
+            return;
+        }
+        try (FileState state = states.locked(call, inode)) {
+            state.onAccess(clock.wallNs());
+        }
+        writeBacks.noteAccess(inode);
+    }
+
+    /**
+     * Whether a read now would change the access time.
+     *
+     * @param flags of the handle that is read
+     */
+    public boolean isDue(Attributes seen, int flags) {
+        boolean asked = (flags & OpenFlags.NO_ATIME) == 0;
+        return asked
+                && rule.notes(seen)
+                && !InodeFlags.keepsNoAccessTime(seen)
+                && (seen.atimeNs() <= seen.mtimeNs()
+                        || seen.atimeNs() <= seen.ctimeNs()
+                        || clock.wallNs() - seen.atimeNs() >= DAY_NS);
+    }
+}

@@ -1,0 +1,288 @@
+package org.keelfs.client.inode;
+
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.StampedLock;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.RankedLock;
+import org.keelfs.client.kernel.KernelPages;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+
+/**
+ * State of one inode on this mount: open handles, the kernel's pages, errors to report, and an
+ * {@link OwnedFile} while the mount holds the WRITE lease. A thread with the lock may wait for the
+ * data path and for commands on this inode, but never for a lease. Methods need the lock unless
+ * they say otherwise.
+ */
+public final class FileState implements AutoCloseable {
+    public final InodeId inode;
+    final RankedLock lock;
+    public final OpenHandles handles = new OpenHandles();
+    public final KernelPages pages = new KernelPages();
+    public final WriteErrors errors = new WriteErrors();
+
+    /**
+     * Held for writing while the server and this mount change the size and drop the bytes behind
+     * it. A read validates a stamp: the old size with the new bytes would show zeros that the file
+     * never had. The writer has locked this state.
+     */
+    public final StampedLock resizing = new StampedLock();
+
+    /** Whether the last write(2) has got ENOSPC. Its program knows that the file is incomplete. */
+    public volatile boolean writeRefused;
+
+    private final FileStates states;
+    private final Condition sent;
+    private boolean sending;
+
+    /** Null without the WRITE lease. */
+    private volatile @Nullable OwnedFile owned;
+
+    /** Lost with the session, until {@link #settle} handles it. */
+    private volatile @Nullable OwnedFile lost;
+
+    /** A new WRITE grant, until {@link #settle} handles it. */
+    private final AtomicReference<@Nullable OwnedFile> granted = new AtomicReference<>();
+
+    /** Access time that the server does not know yet, or 0. Used without the WRITE lease too. */
+    private volatile long atimeNs;
+
+    private volatile boolean atimeUnsent;
+
+    /**
+     * @param states the table that holds this state
+     */
+    FileState(InodeId inode, FileStates states) {
+        this.inode = inode;
+        this.states = states;
+        lock = new RankedLock("file state", 1, inode.value());
+        sent = lock.newCondition();
+    }
+
+    /** Releases the lock. */
+    @Override
+    public void close() {
+        states.unlock(this);
+    }
+
+    // ---- handles ----
+
+    /**
+     * A new handle.
+     *
+     * @param cached whether the kernel may keep pages that it reads or writes through it
+     */
+    public void onOpen(boolean writable, boolean cached) {
+        handles.onOpen(writable);
+        pages.onOpen(writable, cached);
+    }
+
+    /** Whether this was the last handle of a pinned file, which the caller must now unpin. */
+    public boolean onRelease(boolean writable, boolean cached) {
+        boolean unpin = handles.onRelease(writable);
+        pages.onRelease(writable, cached, handles.isOpen());
+        return unpin;
+    }
+
+    /** Whether a mapped page may have changes that the kernel has not sent yet. Any thread. */
+    public boolean mayHaveDirtyPages() {
+        return pages.areMapped() || (handles.isOpenForWriting() && pages.fills() > 0);
+    }
+
+    // ---- under WRITE ----
+
+    /** Size and times while this mount holds the WRITE lease, else null. Any thread. */
+    public @Nullable OwnedFile ownedOrNull() {
+        return owned;
+    }
+
+    /** The same for a caller that uses the lease. EIO: the lease was lost meanwhile. */
+    public OwnedFile owned() {
+        OwnedFile file = owned;
+        if (file == null) {
+            throw new FsException(Errno.EIO, inode + ": the lease was lost");
+        }
+        return file;
+    }
+
+    /** See {@link OwnedFile#isMadeHere}. Any thread. */
+    public boolean isMadeHere() {
+        OwnedFile file = owned;
+        return file != null && file.isMadeHere;
+    }
+
+    /** This mount has just created the file, and no other mount knows it. */
+    public void ownMade(Attributes attributes) {
+        owned = new OwnedFile(attributes, 0, true);
+    }
+
+    /** The WRITE lease was granted, with these attributes. Any thread. */
+    void onWriteGranted(Attributes attributes, long trimBound) {
+        granted.set(new OwnedFile(attributes, trimBound, false));
+    }
+
+    /** The WRITE lease is gone. Unsent changes are lost with it, and fsync(2) reports that. */
+    void disown() {
+        OwnedFile file = owned;
+        owned = null;
+        end(file);
+    }
+
+    /** The error of a call that reports lost bytes. */
+    public FsException lostWrite(Errno error) {
+        return new FsException(error, inode + ": an earlier write was lost");
+    }
+
+    private void end(@Nullable OwnedFile file) {
+        if (file != null && file.take(Long.MAX_VALUE).isChange() && !handles.isGone()) {
+            errors.add(Errno.EIO);
+        }
+        dropAccess();
+    }
+
+    /**
+     * The session is gone, and the lease with it. Any thread, without the lock: a thread with the
+     * lock may wait for the server, which answers only the next session. {@link #settle} does the
+     * rest.
+     */
+    public void lose() {
+        OwnedFile file = owned;
+        owned = null;
+        granted.set(null);
+        lost = file == null ? lost : file;
+    }
+
+    /** Handles a lost session and a new grant. Runs whenever a thread gets or releases the lock. */
+    void settle() {
+        OwnedFile file = lost;
+        if (file != null) {
+            lost = null;
+            end(file);
+        }
+        OwnedFile grant = granted.getAndSet(null);
+        if (grant != null && owned == null) {
+            owned = grant;
+        }
+    }
+
+    /** The nodes hold {@code delta} more sectors. Counted only while the mount owns the file. */
+    void addAllocated(long delta) {
+        OwnedFile file = owned;
+        if (file != null) {
+            file.addAllocated(delta);
+        }
+    }
+
+    // ---- access time ----
+
+    /** The file was read. The server learns this later. */
+    void onAccess(long nowNs) {
+        atimeNs = nowNs;
+        atimeUnsent = true;
+    }
+
+    /**
+     * Forgets reads that the server does not know. utimensat(2) or the next holder of the lease
+     * sets the access time. Any thread.
+     */
+    public void dropAccess() {
+        atimeNs = 0;
+        atimeUnsent = false;
+    }
+
+    // ---- sending ----
+
+    public boolean hasUnsent() {
+        OwnedFile file = owned;
+        return atimeUnsent || (file != null && file.hasUnsent());
+    }
+
+    /** Whether the server does not know a size above this one. */
+    boolean hasUnsentSizeAbove(long bytes) {
+        OwnedFile file = owned;
+        return file != null && file.hasUnsentSizeAbove(bytes);
+    }
+
+    /** Whether programs have changed the file, and the server does not know it. Any thread. */
+    public boolean hasUnsentChange() {
+        OwnedFile file = owned;
+        return file != null && file.hasUnsentChange();
+    }
+
+    /** Whether a batch with this inode's size and times is on its way to the server. */
+    public boolean isSending() {
+        return sending;
+    }
+
+    void sending(boolean nowSending) {
+        sending = nowSending;
+        if (!nowSending) {
+            arrived();
+            sent.signalAll();
+        }
+    }
+
+    /** Waits until such a batch has arrived, so that the next command on the inode follows it. */
+    public void awaitSent() {
+        while (sending) {
+            sent.awaitUninterruptibly();
+        }
+    }
+
+    /** See {@link OwnedFile#take}. */
+    Unsent takeUnsent(long sizeMax) {
+        OwnedFile file = owned;
+        Unsent taken = file == null ? Unsent.NOTHING : file.take(sizeMax);
+        taken = atimeUnsent ? taken.withAccess(atimeNs) : taken;
+        atimeUnsent = false;
+        return taken;
+    }
+
+    /** Puts back changes that could not be sent. */
+    public void putBack(Unsent taken) {
+        OwnedFile file = owned;
+        if (file != null) {
+            file.putBack(taken);
+        }
+        atimeUnsent = atimeUnsent || taken.atimeNs() != 0;
+    }
+
+    /** Changes on their way are now in the server's attributes, or were put back. */
+    public void arrived() {
+        OwnedFile file = owned;
+        if (file != null) {
+            file.arrived();
+        }
+        if (!atimeUnsent) {
+            atimeNs = 0;
+        }
+    }
+
+    /**
+     * The server's attributes with the changes that the server does not know yet. Any thread.
+     *
+     * @param unreportedSectors {@link org.keelfs.client.data.FileData#unreportedSectors}, read
+     *     before this call
+     */
+    Attributes overlay(Attributes known, long unreportedSectors) {
+        long unsent = atimeNs;
+        long atime = unsent == 0 ? known.atimeNs() : Math.max(unsent, known.atimeNs());
+        OwnedFile file = owned;
+        return file == null
+                ? known.withTimes(atime, known.mtimeNs(), known.ctimeNs())
+                : file.overlay(known, atime, unreportedSectors, mayHaveDirtyPages());
+    }
+
+    boolean isIdle() {
+        return !handles.isOpen()
+                && owned == null
+                && granted.get() == null
+                && !handles.isPinned()
+                && !sending
+                && !hasUnsent()
+                && (!errors.hasUnreported() || handles.isGone());
+    }
+}

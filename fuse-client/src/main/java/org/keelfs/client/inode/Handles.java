@@ -1,0 +1,94 @@
+package org.keelfs.client.inode;
+
+import java.util.LinkedHashMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.model.InodeId;
+
+/** Open handles by number. Numbers of before a restart are unknown. */
+public final class Handles {
+    /** An open file, and the write-back errors that were reported through it. */
+    public static final class FileHandle {
+        public final InodeId inode;
+        final int flags;
+
+        /** Whether the kernel may keep pages that it reads or writes through this handle. */
+        public final boolean cached;
+
+        /** Guarded by the lock of the inode's FileState. */
+        public int errorsSeen;
+
+        public FileHandle(InodeId inode, int flags, boolean cached, int errorsSeen) {
+            this.inode = inode;
+            this.flags = flags;
+            this.cached = cached;
+            this.errorsSeen = errorsSeen;
+        }
+
+        public boolean isWritable() {
+            return (flags & OpenFlags.ACCESS_MASK) != OpenFlags.READ_ONLY;
+        }
+    }
+
+    /** Stands for no handle. */
+    public static final long NONE = 0;
+
+    /** Pages of listings, up to 180 kB each. A listing that has lost its page reads it again. */
+    static final int PAGES_MAX = 128;
+
+    private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
+    private final ConcurrentHashMap<Long, Long> ends = new ConcurrentHashMap<>();
+
+    /** The least recently used page comes first. Guarded by this. */
+    private final LinkedHashMap<Long, DirectoryPage> pages = new LinkedHashMap<>(16, 0.75f, true);
+
+    private final AtomicLong next = new AtomicLong(NONE + 1);
+
+    public long add(FileHandle handle) {
+        long number = next.getAndIncrement();
+        files.put(number, handle);
+        return number;
+    }
+
+    public @Nullable FileHandle file(long number) {
+        return files.get(number);
+    }
+
+    public @Nullable FileHandle removeFile(long number) {
+        return files.remove(number);
+    }
+
+    /**
+     * Position of the last entry when the listing began; null before the first read. Later entries
+     * are not shown: a program that renames or copies each entry would meet its new names for ever.
+     */
+    public @Nullable Long streamEnd(long number) {
+        return ends.get(number);
+    }
+
+    /** Changes nothing if the listing has begun already. */
+    public void beginStream(long number, long end) {
+        ends.putIfAbsent(number, end);
+    }
+
+    /** Entries that the listing has read ahead, or null. */
+    public synchronized @Nullable DirectoryPage page(long number) {
+        return pages.get(number);
+    }
+
+    public synchronized void keepPage(long number, DirectoryPage page) {
+        beginStream(number, page.lastPosition());
+        pages.put(number, page);
+        if (pages.size() > PAGES_MAX) {
+            pages.pollFirstEntry();
+        }
+    }
+
+    /** The directory handle is closed, or reads from the start again. */
+    public synchronized void endStream(long number) {
+        ends.remove(number);
+        pages.remove(number);
+    }
+}

@@ -1,0 +1,320 @@
+package org.keelfs.client.inode;
+
+import com.google.protobuf.ByteString;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.cache.CachedDirectory;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
+import org.keelfs.client.kernel.KernelNames;
+import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.Attr;
+import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
+import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
+import org.keelfs.wire.proto.MetadataProto.Xattr;
+
+/** Attributes, xattrs and targets of inodes: from the cache under a lease, else from the server. */
+public final class InodeReader {
+    private static final int SUID_SGID = 06000;
+
+    private final Leases leases;
+    private final NamespaceWriter writer;
+    private final MetadataCache cache;
+    private final FileData data;
+    private final FileStates states;
+    private final NamespaceClient namespace;
+    private final KernelNames kernelNames;
+
+    public InodeReader(
+            Leases leases,
+            NamespaceWriter writer,
+            MetadataCache cache,
+            FileData data,
+            FileStates states,
+            NamespaceClient namespace,
+            KernelNames kernelNames) {
+        this.leases = leases;
+        this.writer = writer;
+        this.cache = cache;
+        this.data = data;
+        this.states = states;
+        this.namespace = namespace;
+        this.kernelNames = kernelNames;
+    }
+
+    /** Uses a lease with at least this mode. */
+    public LeaseUse use(Call call, InodeId inode, LeaseMode least, boolean kernelIo) {
+        LeaseUse use = leases.tryUse(inode, needed(inode, least), kernelIo);
+        if (use != null) {
+            return use;
+        }
+        call.beforeWait();
+        return use(inode, least, kernelIo);
+    }
+
+    /** Uses a lease, and gets it from the server when needed. Waits. */
+    public LeaseUse use(InodeId inode, LeaseMode least, boolean kernelIo) {
+        return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);
+    }
+
+    /**
+     * A file that is open for writing is used under WRITE only (DESIGN, "Leases"). Under READ a
+     * page fault would wait for WRITE with its page locked, and the recall would wait for this
+     * page.
+     */
+    private LeaseMode needed(InodeId inode, LeaseMode least) {
+        FileState state = states.ifPresent(inode);
+        return state != null && state.handles.isOpenForWriting() ? LeaseMode.WRITE : least;
+    }
+
+    /**
+     * Attributes for a caller that uses the lease. They came with the grant. The server must not be
+     * asked here: its answer could wait for a recall, and the recall waits for this caller.
+     */
+    public Attributes underLease(Call call, InodeId inode) {
+        CachedInode known = cache.inode(inode);
+        return known != null ? overlay(known.attributes()) : attributes(call, inode);
+    }
+
+    /** The cached inode while a lease covers it, else null. */
+    public @Nullable CachedInode cached(InodeId inode) {
+        return leases.covers(inode, LeaseMode.READ) ? cache.inode(inode) : null;
+    }
+
+    /** The inode of ".." while a lease covers the directory, else null. */
+    public @Nullable InodeId knownParent(InodeId directory) {
+        boolean covered = leases.covers(directory, LeaseMode.READ);
+        CachedDirectory cached = covered ? cache.directoryIfPresent(directory) : null;
+        return cached == null ? null : cached.parent();
+    }
+
+    /** Attributes as programs of this mount see them. */
+    public Attributes attributes(Call call, InodeId inode) {
+        while (true) {
+            OwnedFile owned = ownedOrNull(inode);
+            CachedInode known = cached(inode);
+            Attributes seen =
+                    known != null ? overlay(known.attributes()) : underRecalledLease(inode);
+            if (seen == null) {
+                seen = overlay(fetchOrRemoved(call, inode));
+            }
+            // If the lease was returned meanwhile, the server's answer may lack the last size.
+            if (owned == null || owned.equals(ownedOrNull(inode))) {
+                return seen;
+            }
+        }
+    }
+
+    private @Nullable OwnedFile ownedOrNull(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        return state == null ? null : state.ownedOrNull();
+    }
+
+    /**
+     * Attributes under a lease that is being recalled, or null. The server would answer too late:
+     * the kernel ignores attributes that arrive after the invalidation (docs/decisions/0024).
+     */
+    private @Nullable Attributes underRecalledLease(InodeId inode) {
+        try (LeaseUse use = leases.tryLook(inode, LeaseMode.READ)) {
+            CachedInode known = use == null ? null : cache.inode(inode);
+            return known == null ? null : overlay(known.attributes());
+        }
+    }
+
+    /**
+     * The kernel does not report that a directory is a working directory, or that a pipe is open.
+     * After their removal this mount shows their last attributes.
+     */
+    private Attributes fetchOrRemoved(Call call, InodeId inode) {
+        try {
+            return fetch(call, inode).attributes();
+        } catch (FsException e) {
+            Attributes removed = e.errno() == Errno.ESTALE ? cache.removed(inode) : null;
+            if (removed == null) {
+                throw e;
+            }
+            return removed;
+        }
+    }
+
+    /** The server's attributes with the changes that the server does not know yet. */
+    public Attributes overlay(Attributes known) {
+        FileState state = states.ifPresent(known.inode());
+        return state == null ? known : state.overlay(known, data.unreportedSectors(known.inode()));
+    }
+
+    /**
+     * Nanoseconds for which the kernel may keep attributes under a lease. 0 with setuid or setgid:
+     * writes clear these bits here, and the kernel does not expect that. 0 also for a file that is
+     * being written: its blocks are known only when they are stored. 0 also without a name, for
+     * {@code LatestLookups}.
+     */
+    public long validNs(Attributes attributes) {
+        InodeId inode = attributes.inode();
+        if (!attributes.isDirectory()) {
+            boolean mayLoseBits = (attributes.mode() & SUID_SGID) != 0;
+            boolean named = attributes.linkCount() > 0;
+            boolean mayKeep = named && !mayLoseBits && !isBeingWritten(inode);
+            long validNs = mayKeep ? leases.kernelMayKeepNs(inode) : 0;
+            return validNs > 0 && isNewest(attributes) ? validNs : 0;
+        }
+        return kernelNames.areUsable(inode) ? leases.coveredNs(inode) : 0;
+    }
+
+    /**
+     * Whether these attributes belong to the current lease. The kernel must not keep older ones:
+     * their invalidation may be over already.
+     */
+    private boolean isNewest(Attributes attributes) {
+        CachedInode known = cache.inode(attributes.inode());
+        return known != null && known.attributes().version() == attributes.version();
+    }
+
+    private boolean isBeingWritten(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        return state != null
+                && (state.handles.isOpenForWriting()
+                        || data.isDirty(inode)
+                        || data.unreportedSectors(inode) != 0);
+    }
+
+    public Map<Name, byte[]> xattrs(Call call, InodeId inode) {
+        CachedInode known = cached(inode);
+        Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
+        if (xattrs == null && known == null && cache.removed(inode) != null) {
+            return Map.of();
+        }
+        if (xattrs == null) {
+            xattrs = fetch(call, inode).xattrs();
+        }
+        return xattrs == null ? Map.of() : xattrs;
+    }
+
+    public byte[] symlinkTarget(Call call, InodeId inode) {
+        CachedInode known = cached(inode);
+        byte[] target = known == null ? null : known.symlinkTarget();
+        if (target == null) {
+            target = fetch(call, inode).symlinkTarget();
+        }
+        if (target == null) {
+            throw new FsException(Errno.EINVAL, inode + " is no symlink");
+        }
+        return target;
+    }
+
+    private CachedInode fetch(Call call, InodeId inode) {
+        call.beforeWait();
+        GetInodeReply reply = namespace.inode(inode, r -> learn(r.getLease(), () -> decode(r)));
+        if (reply.getErrno() != 0) {
+            throw gone(inode, reply.getErrno());
+        }
+        return decode(reply);
+    }
+
+    private static CachedInode decode(GetInodeReply reply) {
+        return decode(
+                reply.getInode(),
+                reply.getXattrsList(),
+                reply.getXattrsComplete(),
+                reply.getSymlinkTarget());
+    }
+
+    private FsException gone(InodeId inode, int errno) {
+        Errno e = Errno.of(errno);
+        return new FsException(e == Errno.ENOENT ? Errno.ESTALE : e, inode + " is gone");
+    }
+
+    /** Caches an inode if this mount takes its lease. On the event loop. */
+    public void learn(LeaseGrant grant, Supplier<CachedInode> answer) {
+        if (!isUnaskedBesideWriters(grant)) {
+            leases.onGrant(grant, () -> keepSettled(grant, answer.get()));
+        }
+    }
+
+    /** Does not cache an answer that may miss a change which the server has still to get. */
+    private void keepSettled(LeaseGrant grant, CachedInode fetched) {
+        if (writer.isPending(fetched.attributes().inode())) {
+            resume(grant, fetched.attributes());
+            if (cache.inode(fetched.attributes().inode()) != null) {
+                own(grant, fetched.attributes());
+            }
+        } else {
+            keep(grant, fetched);
+        }
+    }
+
+    /**
+     * Whether this is a new lease on a file that is open for writing here. The mount takes only the
+     * WRITE that it has asked for (DESIGN, "Leases"). A WRITE of the kernel that waits for its own
+     * grant keeps a page locked, and the recall of this lease would wait for this page.
+     */
+    private boolean isUnaskedBesideWriters(LeaseGrant grant) {
+        var inode = new InodeId(grant.getInode());
+        FileState state = states.ifPresent(inode);
+        boolean read = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.READ;
+        return state != null
+                && state.handles.isOpenForWriting()
+                && (read || !leases.holds(inode, LeaseMode.WRITE));
+    }
+
+    /** A requested grant has come, with new attributes. On the event loop. */
+    private void onAcquired(AcquireLeaseReply reply) {
+        CachedInode fetched =
+                decode(
+                        reply.getInode(),
+                        reply.getXattrsList(),
+                        reply.getXattrsComplete(),
+                        reply.getSymlinkTarget());
+        keep(reply.getLease(), fetched);
+    }
+
+    /** Caches what came with a grant that is held now. On the event loop. */
+    public void keep(LeaseGrant grant, CachedInode fetched) {
+        Attributes attributes = fetched.attributes();
+        resume(grant, attributes);
+        cache.learn(fetched);
+        own(grant, attributes);
+    }
+
+    /** Changes nothing if the mount owns the file already. */
+    private void own(LeaseGrant grant, Attributes attributes) {
+        boolean write = grant.getMode() == org.keelfs.wire.proto.MetadataProto.LeaseMode.WRITE;
+        if (write && attributes.isRegular()) {
+            states.onWriteGranted(attributes, grant.getTrimBound());
+        }
+    }
+
+    private void resume(LeaseGrant grant, Attributes attributes) {
+        data.resume(attributes.inode(), attributes.version(), grant.getCertainSince());
+    }
+
+    public static CachedInode decode(
+            Attr attr, List<Xattr> xattrs, boolean xattrsComplete, ByteString target) {
+        Attributes attributes = AttributesCodec.decode(attr);
+        Map<Name, byte[]> map = null;
+        if (xattrsComplete) {
+            map = new HashMap<>();
+            for (Xattr xattr : xattrs) {
+                map.put(Name.of(xattr.getName().toByteArray()), xattr.getValue().toByteArray());
+            }
+        }
+        boolean symlink = attributes.type() == org.keelfs.model.FileType.SYMLINK;
+        return new CachedInode(attributes, map, symlink ? target.toByteArray() : null);
+    }
+}

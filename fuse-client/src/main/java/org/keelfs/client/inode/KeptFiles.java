@@ -1,0 +1,109 @@
+package org.keelfs.client.inode;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.FsException;
+import org.keelfs.model.InodeId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Files without a name that this mount keeps open for a moment. A program on any mount may have
+ * looked up the name just before, and its open(2) must still get the old file. ESTALE is not
+ * enough: the kernel looks up the name only once more, and the name may be replaced again by then.
+ *
+ * <p>A file is always kept when another one takes its name. A removed file is kept when another
+ * mount may have seen it, or when an open(2) has just come too late: the name may be created again.
+ * Guarded by itself.
+ */
+public final class KeptFiles {
+    private static final Logger LOG = LoggerFactory.getLogger(KeptFiles.class);
+
+    /**
+     * Far longer than the time from a lookup to its open(2). Shorter than dirty bytes wait, so the
+     * bytes of a file that is removed at once are never sent.
+     */
+    private static final long KEPT_NS = 3_000_000_000L;
+
+    /** Files in one request to unpin; the server takes 1,024 commands. */
+    private static final int BATCH_MAX = 512;
+
+    private record Kept(InodeId inode, long untilNs) {}
+
+    private final FileStates states;
+    private final Pins pins;
+    private final ArrayDeque<Kept> kept = new ArrayDeque<>();
+    private volatile long missedNs = System.nanoTime() - KEPT_NS;
+
+    public KeptFiles(FileStates states, Pins pins) {
+        this.states = states;
+        this.pins = pins;
+    }
+
+    /** An open(2) came after the removal of its file. The kernel looks up the name once more. */
+    public void onMissed() {
+        missedNs = System.nanoTime();
+    }
+
+    /** Whether an open(2) has come too late a moment ago. */
+    public boolean hasMissed() {
+        return System.nanoTime() - missedNs < KEPT_NS;
+    }
+
+    /** Keeps a file open, like a handle. The caller has locked the state. */
+    public void keep(FileState state) {
+        state.onOpen(false, false);
+        synchronized (this) {
+            kept.add(new Kept(state.inode, System.nanoTime() + KEPT_NS));
+        }
+    }
+
+    /** Closes the files whose time is over. Called about every second. Waits for the server. */
+    public void closeDue() {
+        List<InodeId> due = takeDue();
+        while (!due.isEmpty()) {
+            List<InodeId> unpinned = new ArrayList<>();
+            for (InodeId inode : due) {
+                try (FileState state = states.locked(inode)) {
+                    if (state.onRelease(false, false)) {
+                        unpinned.add(inode);
+                    }
+                }
+            }
+            unpin(unpinned);
+            due = takeDue();
+        }
+    }
+
+    /**
+     * The last handles of these files are closed. If the server does not answer, the files are kept
+     * for a moment again. Otherwise their space would be lost until this mount ends.
+     */
+    public void unpin(List<InodeId> inodes) {
+        try {
+            pins.unpin(inodes);
+        } catch (FsException e) {
+            LOG.warn("Removed files take space for longer: {}", e.getMessage());
+            inodes.forEach(this::keepPinned);
+        }
+    }
+
+    private void keepPinned(InodeId inode) {
+        try (FileState state = states.locked(inode)) {
+            if (!state.handles.isGone()) {
+                state.handles.pinned(true);
+                keep(state);
+            }
+        }
+    }
+
+    private synchronized List<InodeId> takeDue() {
+        long now = System.nanoTime();
+        List<InodeId> due = new ArrayList<>();
+        while (due.size() < BATCH_MAX && !kept.isEmpty() && kept.peek().untilNs - now <= 0) {
+            due.add(kept.remove().inode);
+        }
+        return due;
+    }
+}

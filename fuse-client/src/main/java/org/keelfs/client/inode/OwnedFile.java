@@ -1,0 +1,259 @@
+package org.keelfs.client.inode;
+
+import org.keelfs.model.Attributes;
+import org.keelfs.model.FileSize;
+
+/**
+ * Size, times and space of a file while this mount holds its WRITE lease. They are newer than the
+ * server's. The object lives as long as the lease. Changed under the file's lock; other threads
+ * read the volatile fields.
+ */
+public final class OwnedFile {
+    private static final int SECTOR = 4096;
+    private static final int SETUID = 04000;
+    private static final int SETGID = 02000;
+    private static final int GROUP_EXECUTE = 0010;
+
+    /** This mount has created the file and owned it since, so no other mount can have it open. */
+    public final boolean isMadeHere;
+
+    /** A truncation under this lease has told the size to the kernel. */
+    public volatile boolean wasTruncated;
+
+    private volatile long size;
+
+    /** Sectors that the file uses at the nodes. */
+    private volatile long sectors;
+
+    private long mtimeNs;
+
+    /** The nodes may hold bytes behind the size, up to this offset. */
+    private long trimBound;
+
+    /** Changes that still have to be sent. Size and mtime in here mean the current ones. */
+    private volatile Unsent unsent = Unsent.NOTHING;
+
+    /** Changes on their way to the server, and not yet in the server's attributes. */
+    private volatile Unsent underWay = Unsent.NOTHING;
+
+    OwnedFile(Attributes attributes, long trimBound, boolean isMadeHere) {
+        this.size = attributes.size();
+        this.sectors = attributes.allocatedSectors();
+        this.mtimeNs = attributes.mtimeNs();
+        this.trimBound = trimBound;
+        this.isMadeHere = isMadeHere;
+    }
+
+    /** Any thread. */
+    public long size() {
+        return size;
+    }
+
+    public long trimBound() {
+        return trimBound;
+    }
+
+    /** The nodes hold nothing behind the size any more. */
+    public void trimmed() {
+        trimBound = 0;
+    }
+
+    /**
+     * Something failed half-way, or ran beside a truncation: the nodes may hold bytes up to here.
+     */
+    public void mayHold(long end) {
+        trimBound = Math.max(trimBound, end);
+    }
+
+    public void onWrite(long end, long nowNs, boolean killSuidGid) {
+        boolean grows = end > size;
+        if (grows) {
+            size = end;
+        }
+        mtimeNs = nowNs;
+        unsent =
+                new Unsent(
+                        grows ? end : unsent.size(),
+                        nowNs,
+                        0,
+                        unsent.allocatedDelta(),
+                        unsent.killSuidGid() || killSuidGid);
+    }
+
+    /** The server has truncated or extended the file. The server drops whole chunks only. */
+    public void onResized(long newSize, long newMtimeNs, int chunkBytes) {
+        if (newSize < size) {
+            long chunks = FileSize.chunks(newSize, chunkBytes);
+            long chunkEnd = chunks == 0 ? 0 : FileSize.chunkEnd(chunks - 1, chunkBytes);
+            trimBound = Math.min(Math.max(trimBound, size), chunkEnd);
+        }
+        size = newSize;
+        mtimeNs = newMtimeNs;
+        unsent = new Unsent(0, 0, 0, unsent.allocatedDelta(), unsent.killSuidGid());
+    }
+
+    /**
+     * Chunks of another file have replaced some of this one. The server knows all attributes.
+     *
+     * @param bound the last chunk may hold bytes behind the size, up to this offset
+     */
+    public void onCloned(Attributes now, long bound) {
+        size = now.size();
+        sectors = now.allocatedSectors();
+        mtimeNs = now.mtimeNs();
+        long reach = Math.max(trimBound, bound);
+        trimBound = reach > size ? reach : 0;
+    }
+
+    /** The server has set the times, after all writes that it does not know. */
+    public void onTimesSet(long newMtimeNs) {
+        mtimeNs = newMtimeNs;
+        unsent = new Unsent(unsent.size(), 0, 0, unsent.allocatedDelta(), unsent.killSuidGid());
+    }
+
+    /** The nodes hold {@code delta} more sectors. */
+    public void addAllocated(long delta) {
+        long before = sectors;
+        countUnsent(delta);
+        sectors = before + delta;
+    }
+
+    /** Limits the sectors to {@code sectorsMax}. The server has counted {@code knownSectors}. */
+    public void limitAllocated(long knownSectors, long sectorsMax) {
+        countUnsent(-Math.max(0, knownSectors + unsent.allocatedDelta() - sectorsMax));
+        sectors = knownSectors + unsent.allocatedDelta();
+    }
+
+    private void countUnsent(long delta) {
+        unsent =
+                new Unsent(
+                        unsent.size(),
+                        unsent.mtimeNs(),
+                        0,
+                        unsent.allocatedDelta() + delta,
+                        unsent.killSuidGid());
+    }
+
+    public boolean hasUnsent() {
+        return !unsent.equals(Unsent.NOTHING);
+    }
+
+    /** Any thread. */
+    boolean hasUnsentChange() {
+        return unsent.isChange() || underWay.isChange();
+    }
+
+    /**
+     * Whether fdatasync(2) must send the size or the sectors. Without them the data is not found
+     * after a crash: a file without sectors looks like a hole.
+     */
+    public boolean hasUnsentExtent() {
+        return unsent.size() != 0 || unsent.allocatedDelta() != 0;
+    }
+
+    public boolean hasUnsentKill() {
+        return unsent.killSuidGid();
+    }
+
+    /**
+     * Takes the unsent changes. They count as sent from now on.
+     *
+     * @param sizeMax bytes; a larger size is cut to this, and stays unsent
+     */
+    Unsent take(long sizeMax) {
+        Unsent all = unsent;
+        Unsent taken = all.withSizeAtMost(sizeMax);
+        underWay = taken;
+        unsent = all.size() > sizeMax ? new Unsent(all.size(), 0, 0, 0, false) : Unsent.NOTHING;
+        return taken;
+    }
+
+    /** Whether the server does not know a size above this one. */
+    boolean hasUnsentSizeAbove(long bytes) {
+        return unsent.size() > bytes;
+    }
+
+    /**
+     * Dirty bytes were dropped before the return of the lease. The server never gets a size that
+     * covers them.
+     */
+    public void onDropped(long storedSize) {
+        if (hasUnsentSizeAbove(storedSize)) {
+            mayHold(size);
+            size = storedSize;
+            unsent = unsent.withSizeAtMost(storedSize);
+        }
+    }
+
+    /** Takes only the change of setuid and setgid, which must be sent before a chmod. */
+    public Unsent takeKill() {
+        unsent = unsent.withoutKill();
+        underWay = new Unsent(0, 0, 0, 0, true);
+        return underWay;
+    }
+
+    /** Puts back changes that could not be sent. */
+    void putBack(Unsent taken) {
+        unsent =
+                new Unsent(
+                        taken.size() != 0 || unsent.size() != 0 ? size : 0,
+                        taken.mtimeNs() != 0 || unsent.mtimeNs() != 0 ? mtimeNs : 0,
+                        0,
+                        unsent.allocatedDelta() + taken.allocatedDelta(),
+                        unsent.killSuidGid() || taken.killSuidGid());
+    }
+
+    /** Changes on their way are now in the server's attributes, or were put back. */
+    void arrived() {
+        underWay = Unsent.NOTHING;
+    }
+
+    /**
+     * The server's attributes with the changes that the server does not know yet. Any thread.
+     *
+     * @param unreportedSectors {@link org.keelfs.client.data.FileData#unreportedSectors}, read
+     *     before this call
+     * @param mayHaveDirtyPages whether the kernel may have pages with unsent changes
+     */
+    Attributes overlay(
+            Attributes known, long atimeNs, long unreportedSectors, boolean mayHaveDirtyPages) {
+        Unsent sentNow = underWay;
+        Unsent left = unsent;
+        long mtime = Math.max(left.mtimeNs(), sentNow.mtimeNs());
+        boolean kills = left.killSuidGid() || sentNow.killSuidGid();
+        Attributes seen =
+                known.withRights(
+                                kills ? withoutSuidGid(known.mode()) : known.mode(),
+                                known.uid(),
+                                known.gid())
+                        .withTimes(
+                                atimeNs,
+                                mtime != 0 ? mtime : known.mtimeNs(),
+                                Math.max(mtime, known.ctimeNs()));
+        return known.isRegular()
+                ? seen.withSize(size, sectorsWith(unreportedSectors, mayHaveDirtyPages))
+                : seen;
+    }
+
+    /**
+     * A write clears setuid. A write also clears setgid when the group may execute the file
+     * (write(2)).
+     */
+    private static int withoutSuidGid(int mode) {
+        int left = mode & ~SETUID;
+        return (left & GROUP_EXECUTE) != 0 ? left & ~SETGID : left;
+    }
+
+    /** Whether the file uses less space than its size. */
+    public boolean hasHoles(long unreportedSectors) {
+        return sectors + unreportedSectors < Math.ceilDiv(size, SECTOR);
+    }
+
+    /** Stored and dirty sectors. The dirty ones count only as far as the file has holes. */
+    private long sectorsWith(long untold, boolean mayHaveDirtyPages) {
+        long stored = sectors;
+        long holes = Math.max(0, Math.ceilDiv(size, SECTOR) - stored);
+        long all = Math.max(0, stored + Math.min(untold, holes));
+        return all == 0 && size > 0 && mayHaveDirtyPages ? 1 : all;
+    }
+}

@@ -1,0 +1,50 @@
+package org.keelfs.client.inode;
+
+import java.util.List;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.model.InodeId;
+
+/** Pins at the server. A pin keeps an open file alive after its last name is gone. */
+public record Pins(
+        Leases leases,
+        NamespaceWriter writer,
+        MetadataCache cache,
+        FileData data,
+        FileStates states) {
+    /** Pins a file with a locked state. Waits for the server. ESTALE: the file is gone. */
+    public void pin(FileState state) {
+        var _ = writer.submitOne(writer.issuePin(state.inode, true));
+        state.handles.pinned(true);
+        state.handles.pinAcknowledged();
+    }
+
+    /** The last handles of these files are closed. A file without a name ends now. */
+    public void unpin(List<InodeId> inodes) {
+        if (inodes.isEmpty()) {
+            return;
+        }
+        var commands = inodes.stream().map(inode -> writer.issuePin(inode, false)).toList();
+        try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
+            var outcomes = writer.submit(commands);
+            for (int i = 0; i < inodes.size(); i++) {
+                if (outcomes.get(i).orThrow().inode() == null) {
+                    forgetGone(inodes.get(i));
+                }
+            }
+        }
+    }
+
+    /** The inode does not exist any more. Drops its bytes, its state and its lease. */
+    public void forgetGone(InodeId inode) {
+        try (FileState state = states.locked(inode)) {
+            state.handles.markGone();
+            state.disown();
+        }
+        boolean _ = data.abandon(inode);
+        cache.forget(inode);
+        leases.drop(inode);
+    }
+}

@@ -1,0 +1,44 @@
+package org.keelfs.client.inode;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+
+/**
+ * Write-back errors of one inode. fsync(2) reports each one once to every handle, like errseq_t of
+ * Linux. Thread-safe: errors are added without the file's lock.
+ */
+public final class WriteErrors {
+    private int count;
+
+    /** Number of errors that some fsync(2) has reported. */
+    private int told;
+
+    private @Nullable Errno last;
+
+    public synchronized void add(Errno errno) {
+        count++;
+        last = errno;
+    }
+
+    /** The last error if the handle has not reported all errors, else null. */
+    public synchronized @Nullable Errno after(int toldCount) {
+        return toldCount == count ? null : last;
+    }
+
+    /** A handle reports all errors so far. Returns their number. */
+    public synchronized int tell() {
+        told = count;
+        return count;
+    }
+
+    /**
+     * Number of errors that a new handle counts as reported: those that some handle has reported.
+     */
+    public synchronized int toldBefore() {
+        return told;
+    }
+
+    synchronized boolean hasUnreported() {
+        return count != told;
+    }
+}

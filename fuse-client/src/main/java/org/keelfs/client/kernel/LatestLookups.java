@@ -1,0 +1,66 @@
+package org.keelfs.client.kernel;
+
+import java.util.concurrent.atomic.AtomicLongArray;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.model.InodeId;
+
+/**
+ * The last lookup of each thread of a program. Only the thread whose last lookup has found a file
+ * may use the file after it has lost its name, unless the file is open here. Other threads get
+ * ESTALE. Thread-safe; never waits.
+ *
+ * <p>ESTALE corrects an old name in the kernel. A thread that waits for a processor may apply the
+ * answer to its lookup after the name has expired ({@link KernelNames}). The kernel then uses the
+ * name for the full time of that answer, although another mount may have removed or replaced the
+ * file. After ESTALE the kernel looks up all names of the path again, and repeats the call
+ * (fs/namei.c, retry_estale). The kernel does so only once. So the second attempt must get the file
+ * that its lookup has found, even if another mount has replaced the file meanwhile.
+ */
+public final class LatestLookups {
+    /** Threads with the same remainder share a place. At worst a call is repeated. */
+    private static final int PLACES = 1 << 12;
+
+    /** For each thread the inode, or its complement when the thread has also read attributes. */
+    private final AtomicLongArray found = new AtomicLongArray(PLACES);
+
+    public void onFound(Call call, InodeId inode) {
+        found.set(place(call), inode.value());
+    }
+
+    /** Whether the caller's last lookup has found this inode. */
+    boolean isLatest(Call call, InodeId inode) {
+        long last = found.get(place(call));
+        return last == inode.value() || last == ~inode.value();
+    }
+
+    private static int place(Call call) {
+        return call.pid() & (PLACES - 1);
+    }
+
+    /**
+     * The caller asks for attributes.
+     *
+     * @param unnamed whether the file has no name and is not open here
+     * @throws FsException ESTALE for an unnamed file, unless the caller's last lookup found it, and
+     *     this is the first question since
+     */
+    public void onAttributes(Call call, InodeId inode, boolean unnamed) {
+        long value = inode.value();
+        boolean justFound = found.compareAndSet(place(call), value, ~value);
+        check(call, inode, unnamed && !justFound);
+    }
+
+    /** The caller opens the file. Parameters and errors as for {@link #onAttributes}. */
+    public void onOpen(Call call, InodeId inode, boolean unnamed) {
+        long last = found.getAndSet(place(call), 0);
+        check(call, inode, unnamed && last != inode.value() && last != ~inode.value());
+    }
+
+    private static void check(Call call, InodeId inode, boolean stale) {
+        if (stale && call.pid() != 0) {
+            throw new FsException(Errno.ESTALE, inode + " has no name any more");
+        }
+    }
+}

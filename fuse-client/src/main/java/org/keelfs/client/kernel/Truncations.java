@@ -1,0 +1,111 @@
+package org.keelfs.client.kernel;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+
+/**
+ * Truncations that began while the kernel may have had an old size of the file. During a truncation
+ * the kernel ignores the size in each answer to GETATTR, and Linux 7.3 shows its own size to
+ * stat(2). So these answers wait for the truncation (docs/decisions/0024). Thread-safe.
+ */
+public final class Truncations {
+    /**
+     * The kernel ends a truncation when the program has taken the answer. That takes up to this
+     * long.
+     */
+    private static final long ON_ITS_WAY_MS = 50;
+
+    /** A truncation often follows open(2) within this time, with its waits for the lease. */
+    private static final long EXPECTED_MS = 300;
+
+    /** When this mount has the attributes, an expected truncation arrives within this time. */
+    private static final long ARRIVES_NS = 3_000_000;
+
+    private record Truncation(int thread, CompletableFuture<Boolean> ended) {}
+
+    /** The kernel sends one truncation of a file at a time. */
+    private final ConcurrentHashMap<InodeId, Truncation> underWay = new ConcurrentHashMap<>();
+
+    private final ConcurrentHashMap<InodeId, Truncation> expected = new ConcurrentHashMap<>();
+
+    private final Deadlines deadlines;
+
+    /**
+     * @param deadlines at which a waiting call gets EIO
+     */
+    public Truncations(Deadlines deadlines) {
+        this.deadlines = deadlines;
+    }
+
+    /** A program opens a file that another mount may have changed, and may truncate it next. */
+    public void expect(Call call, InodeId inode) {
+        var mine = new Truncation(call.pid(), new CompletableFuture<>());
+        expected.put(inode, mine);
+        var _ =
+                mine.ended
+                        .completeOnTimeout(true, EXPECTED_MS, TimeUnit.MILLISECONDS)
+                        .thenRun(() -> expected.remove(inode, mine));
+    }
+
+    /** Runs a truncation. */
+    public Attributes run(Call call, InodeId inode, Supplier<Attributes> truncate) {
+        call.beforeWait();
+        var mine = new Truncation(call.pid(), new CompletableFuture<>());
+        underWay.put(inode, mine);
+        try {
+            return truncate.get();
+        } finally {
+            var _ =
+                    mine.ended
+                            .completeOnTimeout(true, ON_ITS_WAY_MS, TimeUnit.MILLISECONDS)
+                            .thenRun(() -> underWay.remove(inode, mine));
+        }
+    }
+
+    /** A thread that makes another call has taken the answer to its truncation. Never waits. */
+    public void onCall(Call call, InodeId inode) {
+        end(call, expected.get(inode));
+        end(call, underWay.get(inode));
+    }
+
+    private static void end(Call call, @Nullable Truncation last) {
+        // All threads of other PID namespaces have the number 0.
+        if (last != null && last.thread == call.pid() && call.pid() != 0) {
+            last.ended.complete(true);
+        }
+    }
+
+    /** Waits for the present truncation of this file. Returns false when there is none. */
+    public boolean await(Call call, InodeId inode) {
+        onCall(call, inode);
+        if (expected.containsKey(inode) && !underWay.containsKey(inode)) {
+            // The kernel begins a truncation before this mount hears of it.
+            call.beforeWait();
+            LockSupport.parkNanos(ARRIVES_NS);
+        }
+        Truncation other = underWay.get(inode);
+        if (other == null) {
+            return false;
+        }
+        call.beforeWait();
+        try {
+            return deadlines.get(other.ended, deadlines.next());
+        } catch (InterruptedException e) {
+            throw new FsException(Errno.EINTR, "interrupted waiting for " + inode);
+        } catch (ExecutionException | TimeoutException e) {
+            throw new FsException(Errno.EIO, inode + ": its truncation takes too long", e);
+        }
+    }
+}

@@ -1,4 +1,0 @@
-package org.keelfs.client.vfs;
-
-/** A file that one call has created and opened. */
-public record Created(Entry entry, Opened opened) {}

@@ -1,0 +1,30 @@
+package org.keelfs.cli.admin;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import picocli.CommandLine.TypeConversionException;
+
+final class UnitOptionsTest {
+    @Test
+    void readsRatesAndTimes() {
+        assertEquals(200L << 20, new HealCommand.Rate().convert("200M"));
+        assertEquals(1_500, new HealCommand.Rate().convert("1500"));
+        assertEquals(Duration.ofMinutes(90), new NodeCommand.Time().convert("90m"));
+        for (String wrong : List.of("", "0", "M", "-1M", "1.5G", "1h", "99999999999")) {
+            assertThrows(
+                    TypeConversionException.class,
+                    () -> new HealCommand.Rate().convert(wrong),
+                    wrong);
+        }
+        for (String wrong : List.of("", "0m", "h", "12", "1w", "-1s")) {
+            assertThrows(
+                    TypeConversionException.class,
+                    () -> new NodeCommand.Time().convert(wrong),
+                    wrong);
+        }
+    }
+}

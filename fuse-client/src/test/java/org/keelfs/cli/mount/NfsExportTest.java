@@ -1,0 +1,49 @@
+package org.keelfs.cli.mount;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.regex.Pattern;
+import org.junit.jupiter.api.Test;
+import org.keelfs.cli.output.CliException;
+
+/** File handles of NFS clients contain the ID of their export. */
+class NfsExportTest {
+    private static final String NETWORK = "10.0.0.0/8";
+
+    // These two paths have the same hash code.
+    private static final Path FIRST = Path.of("/my data/Aa");
+    private static final Path SECOND = Path.of("/my data/BB");
+
+    private final List<NfsExport> both = exported(exported(List.of(), FIRST), SECOND);
+
+    private static List<NfsExport> exported(List<NfsExport> before, Path mount) {
+        return NfsExport.decode(NfsExport.encode(NfsExport.with(before, mount, NETWORK, false)));
+    }
+
+    private static String idOf(Path mount, List<NfsExport> exports) {
+        return Pattern.compile("Export_Id = (\\d+);\\s+Path = \"" + mount + "\"")
+                .matcher(NfsExport.configuration(exports))
+                .results()
+                .findAny()
+                .orElseThrow()
+                .group(1);
+    }
+
+    @Test
+    void anExportKeepsItsIdWhenAnotherIsRemovedOrItIsChanged() {
+        assertNotEquals(idOf(FIRST, both), idOf(SECOND, both));
+        List<NfsExport> left = both.subList(1, 2);
+        assertEquals(idOf(SECOND, both), idOf(SECOND, left));
+        assertEquals(idOf(SECOND, both), idOf(SECOND, exported(left, SECOND)));
+        assertEquals(both, exported(both, FIRST));
+    }
+
+    @Test
+    void aListOfAnotherFormatIsRefused() {
+        assertThrows(CliException.class, () -> NfsExport.decode(NETWORK + " rw /my data\n"));
+    }
+}

@@ -1,0 +1,62 @@
+package org.keelfs.client.kernel;
+
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import org.junit.jupiter.api.Test;
+import org.keelfs.base.Deadlines;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.TransferProgress;
+import org.keelfs.client.api.Call;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+
+/** stat(2) beside a truncation. SeveralMountsTest shows the same with a real kernel. */
+class TruncationsTest {
+    private static final InodeId FILE = new InodeId(7);
+    private static final Call TRUNCATING = new Call(Caller.ROOT, 1, 0, true);
+    private static final Call LOOKING = new Call(Caller.ROOT, 2, 0, true);
+
+    private final Truncations truncations =
+            new Truncations(new Deadlines(10, TransferProgress.NONE));
+
+    @Test
+    void othersWaitUntilTheProgramHasItsAnswerEvenIfThatIsAnError() {
+        assertThrows(
+                FsException.class,
+                () ->
+                        truncations.run(
+                                TRUNCATING,
+                                FILE,
+                                () -> {
+                                    var late =
+                                            assertThrows(
+                                                    FsException.class,
+                                                    () -> truncations.await(LOOKING, FILE));
+                                    assertEquals(Errno.EIO, late.errno());
+                                    assertFalse(truncations.await(LOOKING, new InodeId(8)));
+                                    throw new FsException(Errno.EPERM);
+                                }));
+        await().ignoreExceptions().until(() -> !truncations.await(LOOKING, FILE));
+    }
+
+    @Test
+    void aCallerWithoutAProcessIdEndsNoTruncation() {
+        var unknown = new Call(Caller.ROOT, 0, 0, true);
+        var late =
+                assertThrows(
+                        FsException.class,
+                        () ->
+                                truncations.run(
+                                        unknown,
+                                        FILE,
+                                        () -> {
+                                            boolean _ = truncations.await(unknown, FILE);
+                                            throw new FsException(Errno.EPERM);
+                                        }));
+        assertEquals(Errno.EIO, late.errno());
+    }
+}

@@ -1,0 +1,22 @@
+package org.keelfs.metadata.command;
+
+import java.util.List;
+import java.util.Optional;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Tables;
+
+/** Changes of chunks in one record. Answers each chunk, or nothing where a change came too late. */
+public record ChunkCommand(List<ChunkChange> changes)
+        implements MetadataCommand<List<Optional<ChunkRow>>> {
+    /** A record with one change. */
+    public ChunkCommand(ChunkChange change) {
+        this(List.of(change));
+    }
+
+    @Override
+    public List<Optional<ChunkRow>> apply(Tables tables) {
+        return changes.stream().map(change -> Optional.ofNullable(change.apply(tables))).toList();
+    }
+}

@@ -1,0 +1,62 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.RootDirectory;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.wire.MessageLimits;
+
+/**
+ * Makes a volume with its root directory. EEXIST when the name is taken.
+ *
+ * @param keyring its master key, encrypted; not to be changed
+ * @param uid owner of the root directory
+ */
+public record CreateVolumeCommand(
+        String name, int chunkBytes, int replicas, byte[] keyring, int uid, int gid, long timeNs)
+        implements MetadataCommand<VolumeRow> {
+    private static final int CHUNK_BYTES_MIN = 1 << 20;
+    private static final int CHUNK_BYTES_MAX = 64 << 20;
+
+    private static final int ROOT_MODE = 0755;
+
+    /** Command lines, /etc/fstab and configuration files hold such a name without quotes. */
+    private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}";
+
+    @Override
+    public VolumeRow apply(Tables tables) {
+        boolean chunkFits =
+                chunkBytes >= CHUNK_BYTES_MIN
+                        && chunkBytes <= CHUNK_BYTES_MAX
+                        && Integer.bitCount(chunkBytes) == 1;
+        if (!chunkFits) {
+            throw new FsException(
+                    Errno.EINVAL, "chunk size must be a power of two from 1 to 64 MiB");
+        }
+        if (replicas < 1 || replicas > MessageLimits.REPLICAS_MAX) {
+            throw new FsException(
+                    Errno.EINVAL, "replicas must be 1 to " + MessageLimits.REPLICAS_MAX);
+        }
+        if (!name.matches(NAMES)) {
+            throw new FsException(
+                    Errno.EINVAL,
+                    "a volume's name has up to 64 letters, digits, '.', '-' and '_', and begins"
+                            + " with a letter or digit");
+        }
+        if (tables.volumes().stream().anyMatch(row -> row.name().equals(name))) {
+            throw new FsException(Errno.EEXIST, "volume '" + name + "' exists");
+        }
+        if (tables.volumes().size() >= MessageLimits.VOLUMES_MAX) {
+            throw new FsException(
+                    Errno.ENOSPC, "a cluster has up to " + MessageLimits.VOLUMES_MAX + " volumes");
+        }
+        int id = Math.toIntExact(tables.draw(Counter.VOLUME));
+        var root = RootDirectory.create(tables, id, uid, gid, ROOT_MODE, timeNs);
+        VolumeRow row = new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id());
+        tables.putVolume(row);
+        return row;
+    }
+}

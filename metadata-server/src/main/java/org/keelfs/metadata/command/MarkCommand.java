@@ -1,0 +1,23 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.namespace.Tables;
+import org.keelfs.wire.proto.MetadataProto.LogMark;
+
+/**
+ * Records that nodes are told of a log position. Answers the mark, not yet signed.
+ *
+ * @param start random id of this start of the server
+ */
+public record MarkCommand(long start, long position) implements MetadataCommand<LogMark> {
+    @Override
+    public LogMark apply(Tables tables) {
+        tables.putMarkedPosition(start, position);
+        return LogMark.newBuilder()
+                .setStart(start)
+                .setPosition(position)
+                .addAllCounters(JumpCommand.counters(tables))
+                .setNodes((int) tables.nodes().stream().filter(node -> !node.gone()).count())
+                .build();
+    }
+}

@@ -1,0 +1,46 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.InodePool;
+import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+
+/**
+ * Opens a session. Refused with ENOENT when the volume does not exist. Forced before it is
+ * answered, because timestamps contain session numbers.
+ *
+ * @param volume name
+ * @param mountId stable identity of the mount; not to be changed
+ * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
+ */
+public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate)
+        implements MetadataCommand<OpenSessionCommand.NewSession> {
+    /** The session and its volume. */
+    public record NewSession(SessionRow session, VolumeRow volume) {}
+
+    @Override
+    public NewSession apply(Tables tables) {
+        for (VolumeRow row : tables.volumes()) {
+            if (row.name().equals(volume)) {
+                SessionRow session =
+                        new SessionRow(
+                                new SessionId(tables.draw(Counter.SESSION)),
+                                mountId,
+                                row.id(),
+                                SessionRow.State.OPEN,
+                                certificate,
+                                0,
+                                0,
+                                InodePool.EMPTY.refilled(tables).refilled(tables));
+                tables.putSession(session);
+                return new NewSession(session, row);
+            }
+        }
+        throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");
+    }
+}

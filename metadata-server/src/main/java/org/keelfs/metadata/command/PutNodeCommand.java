@@ -1,0 +1,18 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.Tables;
+
+/** Records the row of a storage node. */
+public record PutNodeCommand(NodeRow row) implements MetadataCommand<NodeRow> {
+    @Override
+    public NodeRow apply(Tables tables) {
+        tables.putNode(row);
+        if (row.id().value() > tables.counter(Counter.NODE)) {
+            tables.putCounter(Counter.NODE, row.id().value());
+        }
+        return row;
+    }
+}

@@ -1,0 +1,19 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.namespace.Tables;
+
+/** Reserves a range of epochs, and answers the first one. */
+public record ReserveEpochsCommand() implements MetadataCommand<Long> {
+    /** Epochs whose ranges are forced into this log before their first use. */
+    public static Epochs epochsOf(MetadataLog log) {
+        return new Epochs(() -> log.submitForced(new ReserveEpochsCommand()).join());
+    }
+
+    @Override
+    public Long apply(Tables tables) {
+        return Epochs.reserve(tables);
+    }
+}

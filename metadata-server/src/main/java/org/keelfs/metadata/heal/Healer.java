@@ -1,0 +1,407 @@
+package org.keelfs.metadata.heal;
+
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.metadata.command.PutNodeCommand;
+import org.keelfs.metadata.layout.CapabilityIssuer;
+import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.MoveChooser;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Restores;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Moves replicas to other nodes (R9): from lost and draining nodes, and where two replicas of a
+ * chunk share a rack or a machine without need. The node that gets a replica first copies the chunk
+ * from the others, while programs go on using it. Only then the set changes, and requests for the
+ * chunk wait for some round trips. The old replica keeps its vote until the new set is committed.
+ * Confined to the service's executor.
+ */
+public final class Healer {
+    private static final Logger LOG = LoggerFactory.getLogger(Healer.class);
+
+    /** Moves at a time for each living node: one copies while another changes its set. */
+    private static final int MOVES_PER_NODE = 2;
+
+    /** Rows of one step: a millisecond of reading. */
+    private static final int STEP_ROWS = 1_024;
+
+    /** Steps of one tick. */
+    private static final int STEPS = 8;
+
+    /** Chunks of one tick that are looked at again to begin their move. */
+    private static final int TRIES = 64;
+
+    /** Pause before another attempt for the same chunk. */
+    private static final long RETRY_NS = 2_000_000_000L;
+
+    /** Chunks whose spare replicas are known. Those of others stay until the next report. */
+    private static final int SPARES_MAX = 1_024;
+
+    private static final long NO_LIMIT = Long.MAX_VALUE;
+
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final long afterMs;
+    private final MoveDriver driver;
+    private final LostRanges lostRanges = new LostRanges();
+    private final HealingProgress progress = new HealingProgress();
+
+    private final Set<ChunkId> moving = new LinkedHashSet<>();
+
+    /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
+    private static final int ORDERS_MAX = 50_000;
+
+    private final Map<ChunkId, Long> retryNs = new LinkedHashMap<>();
+
+    /** Nodes outside of a chunk's set that may have sectors which a member has lost. */
+    private final Map<ChunkId, Set<NodeId>> spares = new LinkedHashMap<>();
+
+    private Set<NodeId> leaving = Set.of();
+    private Set<NodeId> living = Set.of();
+    private HealingRound round = new HealingRound();
+    private long dueNs;
+    private long reviewNs;
+    private String neededBefore = "";
+    private long bytesPerSecond;
+
+    /**
+     * @param afterMs silence after which a node counts as lost
+     */
+    public Healer(
+            MetadataLog log,
+            Executor executor,
+            Clock clock,
+            NodeTable nodes,
+            NodeLinks links,
+            Layouts layouts,
+            CapabilityIssuer issuer,
+            long afterMs) {
+        this.log = log;
+        this.executor = executor;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.afterMs = afterMs;
+        this.driver =
+                new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
+        this.dueNs = clock.nanoTime();
+        this.reviewNs = dueNs;
+    }
+
+    /**
+     * Whether a replica outside of the set must stay: the chunk is on its way there, or a member
+     * may have lost sectors that this replica still has.
+     */
+    public boolean needs(ChunkRow row, NodeId holder) {
+        boolean lost = nodes.haveLostPartOf(row.id(), row.replicas());
+        if (lost && spares.size() < SPARES_MAX) {
+            if (spares.computeIfAbsent(row.id(), _ -> new LinkedHashSet<>()).add(holder)) {
+                lostRanges.endPauses();
+            }
+        }
+        return needsSpare(row);
+    }
+
+    /** Also true until each member has reported its unreadable sectors since its start. */
+    private boolean needsSpare(ChunkRow row) {
+        return moving.contains(row.id())
+                || !nodes.haveReported(row.replicas())
+                || nodes.haveLostPartOf(row.id(), row.replicas());
+    }
+
+    /** Orders the deletion of spare replicas once the members have all sectors again. */
+    private void dropSpares() {
+        for (ChunkId chunk : List.copyOf(spares.keySet())) {
+            ChunkRow row = log.read(tables -> tables.chunk(chunk));
+            if (row == null || !needsSpare(row)) {
+                Set<NodeId> holders = spares.remove(chunk);
+                if (row != null && holders != null) {
+                    driver.giveAway(row, holders);
+                }
+            }
+        }
+    }
+
+    /** Sectors without a good copy. */
+    public LostRanges lostRanges() {
+        return lostRanges;
+    }
+
+    /** Asks again about lost sectors that may have been written, deleted or moved since. */
+    private void reviewLostRanges(long nowNs) {
+        if (nowNs - reviewNs < 0) {
+            return;
+        }
+        reviewNs = nowNs + RETRY_NS;
+        int asked = 0;
+        for (LostRanges.LostPart part : lostRanges.all()) {
+            var holder = new ReplicaSet(List.of(part.node()));
+            boolean reported =
+                    nodes.haveLostPartOf(part.chunk(), holder) && nodes.isAlive(part.node(), nowNs);
+            if (asked < TRIES && !(reported && lostRanges.pauses(part.chunk(), nowNs))) {
+                ChunkRow row = log.read(tables -> tables.chunk(part.chunk()));
+                if (row == null || !row.replicas().contains(part.node())) {
+                    lostRanges.forget(part.chunk());
+                } else if (nodes.isAlive(part.node(), nowNs)) {
+                    asked++;
+                    search(part.node(), part.chunk());
+                }
+            }
+        }
+    }
+
+    /** Chunks that are being moved now. */
+    public int movingChunks() {
+        return moving.size();
+    }
+
+    /** The present healing. */
+    public HealingProgress progress() {
+        return progress;
+    }
+
+    /** Limit for each node that copies; 0: healing is paused. Copies in progress go on. */
+    public void setRate(long newBytesPerSecond) {
+        bytesPerSecond = newBytesPerSecond;
+    }
+
+    public long bytesPerSecond() {
+        return bytesPerSecond;
+    }
+
+    /** Nodes whose chunks move to other nodes, as of now: the next round may not know yet. */
+    public Set<NodeId> leaving() {
+        return nodes.leaving(afterMs, clock);
+    }
+
+    /** The same without nodes that an administrator drains. */
+    public Set<NodeId> lost() {
+        return nodes.lost(afterMs, clock);
+    }
+
+    /** The reason why healing cannot continue, or empty. */
+    public String needs() {
+        return round.needs().isEmpty() ? neededBefore : round.needs();
+    }
+
+    /** Looks for replicas that have to move, and begins the most urgent moves. */
+    public void tick() {
+        long nowNs = clock.nanoTime();
+        nodes.tick(nowNs);
+        lookAtNodes(nowNs);
+        if (log.read(Restores::isPending)) {
+            return; // A move ends with a deletion, and the rows may be older than the replicas.
+        }
+        dropSpares();
+        reviewLostRanges(nowNs);
+        if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
+            return;
+        }
+        MoveChooser chooser = chooser(nowNs);
+        for (int step = 0; step < STEPS && !round.isWalked(); step++) {
+            var rows = log.read(tables -> tables.chunksAfter(round.last(), STEP_ROWS));
+            round.onRows(rows, rows.size() < STEP_ROWS, chooser);
+        }
+        if (round.isWalked()) {
+            beginMoves(chooser, MOVES_PER_NODE * living.size(), nowNs);
+        }
+    }
+
+    private MoveChooser chooser(long nowNs) {
+        return new MoveChooser(
+                nodes.places(nowNs), nodes.candidates(nowNs), leaving, nodes.replacements());
+    }
+
+    /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
+    private void moveOn() {
+        if (bytesPerSecond != 0 && round.isWalked() && !log.read(Restores::isPending)) {
+            long nowNs = clock.nanoTime();
+            beginMoves(chooser(nowNs), quietMovesMax(), nowNs);
+        }
+    }
+
+    private void lookAtNodes(long nowNs) {
+        Set<NodeId> nowLiving = nodes.living(nowNs);
+        if (!nowLiving.equals(living)) {
+            living = nowLiving;
+            round.onNodesChanged();
+            lostRanges.endPauses();
+            dueNs = dueNs - nowNs > 0 ? nowNs : dueNs; // The pause is over.
+        }
+        Set<NodeId> nowLeaving = leaving();
+        if (!nowLeaving.equals(leaving)) {
+            leaving = nowLeaving;
+            LOG.info("Nodes whose chunks move to other nodes: {}", leaving);
+            neededBefore = "";
+            round = new HealingRound();
+            dueNs = nowNs;
+        }
+    }
+
+    private void beginMoves(MoveChooser chooser, int movesMax, long nowNs) {
+        var wish = round.first();
+        for (int tried = 0; tried < TRIES; tried++) {
+            // Disks get equally full without haste.
+            boolean fills = wish != null && wish.urgency() == MoveChooser.FILL;
+            if (wish == null || moving.size() >= (fills ? quietMovesMax() : movesMax)) {
+                break;
+            }
+            round.remove(wish);
+            begin(wish.chunk(), chooser, nowNs);
+            wish = round.first();
+        }
+        if (wish == null) {
+            retryNs.values().removeIf(retry -> nowNs - retry >= 0);
+            dueNs = nowNs + round.pauseNs();
+            if (!round.isUnfinished()) {
+                progress.end();
+                forgetReplacedStores(nowNs);
+            }
+            neededBefore = round.needs();
+            round = round.next();
+        }
+    }
+
+    /** So few moves at a time keep the queues short in which programs wait. */
+    private int quietMovesMax() {
+        return (living.size() + 1) / 2;
+    }
+
+    /**
+     * Removes lost stores that have no chunk left and whose node runs a newer store. The last walk
+     * found no chunk there, and a lost store gets no new ones.
+     */
+    private void forgetReplacedStores(long nowNs) {
+        for (NodeId id : leaving) {
+            var node = nodes.node(id);
+            if (round.needs().isEmpty()
+                    && node != null
+                    && !node.row().gone()
+                    && !living.contains(id)
+                    && nodes.hasLaterStore(id, nowNs)) {
+                LOG.info("{} ('{}') is replaced and has no chunk left", id, node.row().name());
+                var row = node.row().removed();
+                nodes.update(row);
+                var _ = log.submit(new PutNodeCommand(row));
+            }
+        }
+    }
+
+    private void begin(ChunkId chunk, MoveChooser chooser, long nowNs) {
+        ChunkRow row = log.read(tables -> tables.chunk(chunk));
+        if (row == null || !round.canMove(row, chooser)) {
+            return; // The chunk or the nodes have changed since the walk.
+        }
+        Long retry = retryNs.get(chunk);
+        boolean waits = moving.contains(chunk) || (retry != null && nowNs - retry < 0);
+        if (!waits && row.isMovable()) {
+            move(row, chooser);
+            return;
+        }
+        round.retrySoon();
+        if (!waits && row.origin() != null) {
+            // Open the copy. Its origin is on the same nodes, and cannot move before that.
+            var members =
+                    row.replicas().nodes().stream().filter(node -> nodes.isAlive(node, nowNs));
+            var open = Reseal.open(row.replicas(), members.findFirst().orElseThrow());
+            run(chunk, driver.change(row, open, bytesPerSecond), false);
+        }
+    }
+
+    private void move(ChunkRow row, MoveChooser chooser) {
+        var move = Objects.requireNonNull(chooser.choose(row.replicas(), row.id().value()));
+        round.retrySoon();
+        progress.begin(clock.nanoTime());
+        nodes.notePlaced(new ReplicaSet(List.of(move.target())));
+        var reseal = Reseal.move(row.replicas(), move.out(), move.target());
+        run(row.id(), driver.change(row, reseal, bytesPerSecond), true);
+    }
+
+    /**
+     * Changes the replicas of a chunk because an administrator asks for it. Fails with EAGAIN while
+     * the chunk is being moved.
+     *
+     * @param row the chunk as it was when this was decided
+     */
+    public CompletableFuture<Long> mend(ChunkRow row, Reseal reseal) {
+        if (moving.contains(row.id())) {
+            return CompletableFuture.failedFuture(
+                    new FsException(Errno.EAGAIN, "the chunk is being moved"));
+        }
+        var order = driver.change(row, reseal, bytesPerSecond == 0 ? NO_LIMIT : bytesPerSecond);
+        run(row.id(), order, false);
+        return order;
+    }
+
+    /**
+     * Orders a node to restore the damaged sectors of its replica from the other replicas, and from
+     * those that nodes outside of the set still have. The node takes only the very versions that it
+     * lost.
+     */
+    public void restore(NodeId node, ChunkId chunk) {
+        if (!lostRanges.pauses(chunk, clock.nanoTime())) {
+            search(node, chunk);
+        }
+    }
+
+    private void search(NodeId node, ChunkId chunk) {
+        ChunkRow row = log.read(tables -> tables.chunk(chunk));
+        Long retry = retryNs.get(chunk);
+        boolean waits = moving.contains(chunk) || (retry != null && clock.nanoTime() - retry < 0);
+        if (row != null
+                && row.replicas().contains(node)
+                && !waits
+                && moving.size() + retryNs.size() < ORDERS_MAX) {
+            Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
+            sources.addAll(spares.getOrDefault(chunk, Set.of()));
+            var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));
+            run(chunk, driver.restore(all, node), false);
+        }
+    }
+
+    private void run(ChunkId chunk, CompletableFuture<Long> order, boolean moves) {
+        moving.add(chunk);
+        var _ =
+                order.whenCompleteAsync(
+                        (bytes, failure) -> {
+                            end(chunk, failure);
+                            if (failure == null && moves) {
+                                progress.onMoved(bytes);
+                                moveOn();
+                            }
+                        },
+                        executor);
+    }
+
+    private void end(ChunkId chunk, @Nullable Throwable failure) {
+        moving.remove(chunk);
+        retryNs.remove(chunk);
+        if (failure != null) {
+            retryNs.put(chunk, clock.nanoTime() + RETRY_NS);
+            String why = Futures.cause(failure).getMessage();
+            limited.say("move", "%s is not moved yet: %s".formatted(chunk, why));
+        }
+    }
+}

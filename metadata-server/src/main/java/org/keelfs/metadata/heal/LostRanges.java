@@ -1,0 +1,83 @@
+package org.keelfs.metadata.heal;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+
+/**
+ * Sectors of which no replica has a good copy. The nodes remember the damage, so a restarted server
+ * learns of it again. Confined to the service's executor.
+ */
+public final class LostRanges {
+    /** Chunks on record; up to 1 kB each. Others follow when these are deleted or written. */
+    private static final int CHUNKS_MAX = 10_000;
+
+    /** Pause between two searches for a good copy. The chunk cannot move during a search. */
+    private static final long PAUSE_NS = TimeUnit.MINUTES.toNanos(1);
+
+    private final Map<ChunkId, LostPart> chunks = new LinkedHashMap<>();
+
+    /**
+     * The lost sectors of one chunk.
+     *
+     * @param node the member that has asked all others for them
+     * @param runs the first of them
+     * @param searchedNs when it asked
+     */
+    public record LostPart(
+            ChunkId chunk, NodeId node, int sectors, List<SectorRun> runs, long searchedNs) {}
+
+    /** A member has tried to restore its damaged sectors. */
+    void onSearched(ChunkId chunk, NodeId node, MoveChunkReply reply, long nowNs) {
+        LostPart known = chunks.get(chunk);
+        if (reply.getLostSectors() == 0) {
+            if (known != null && known.node().equals(node)) {
+                chunks.remove(chunk);
+            }
+        } else if (known != null || chunks.size() < CHUNKS_MAX) {
+            var runs =
+                    reply.getLostList().stream()
+                            .filter(run -> run.getFirst() >= 0 && run.getCount() > 0)
+                            .map(run -> new SectorRun(run.getFirst(), run.getCount()))
+                            .toList();
+            chunks.put(chunk, new LostPart(chunk, node, reply.getLostSectors(), runs, nowNs));
+        }
+    }
+
+    /** Whether another search for this chunk would be too early. */
+    boolean pauses(ChunkId chunk, long nowNs) {
+        LostPart known = chunks.get(chunk);
+        return known != null && nowNs - known.searchedNs() < PAUSE_NS;
+    }
+
+    /** A node has come that may have good copies. */
+    void endPauses() {
+        chunks.replaceAll(
+                (chunk, part) ->
+                        new LostPart(
+                                chunk,
+                                part.node(),
+                                part.sectors(),
+                                part.runs(),
+                                part.searchedNs() - PAUSE_NS));
+    }
+
+    void forget(ChunkId chunk) {
+        chunks.remove(chunk);
+    }
+
+    /** A copy of all entries. */
+    public List<LostPart> all() {
+        return List.copyOf(chunks.values());
+    }
+
+    /** The lost sectors of all chunks. */
+    public long sectorCount() {
+        return chunks.values().stream().mapToLong(LostPart::sectors).sum();
+    }
+}

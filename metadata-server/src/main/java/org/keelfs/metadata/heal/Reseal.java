@@ -1,0 +1,28 @@
+package org.keelfs.metadata.heal;
+
+import java.util.List;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+
+/**
+ * A seal of a chunk that changes its replicas.
+ *
+ * @param sealer the node that carries it out
+ * @param voters replicas that decide about the contents
+ * @param to the replica set from now on
+ * @param whole members that have to be sealed, beyond a majority
+ * @param rescues whether the voters decide alone, although they are mute or no majority
+ */
+public record Reseal(
+        NodeId sealer, List<NodeId> voters, ReplicaSet to, List<NodeId> whole, boolean rescues) {
+    /** All replicas vote, and one of them gets another node. */
+    static Reseal move(ReplicaSet from, NodeId out, NodeId target) {
+        var to = from.nodes().stream().map(node -> node.equals(out) ? target : node).toList();
+        return new Reseal(target, from.nodes(), new ReplicaSet(to), List.of(), false);
+    }
+
+    /** All replicas vote and stay. */
+    static Reseal open(ReplicaSet set, NodeId sealer) {
+        return new Reseal(sealer, set.nodes(), set, List.of(), false);
+    }
+}

@@ -1,0 +1,233 @@
+package org.keelfs.metadata.nodes;
+
+import com.google.protobuf.ByteString;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.register.Muteness;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+
+/**
+ * Decides which node a store is when it registers (R12). Pure: the answer is a row for the store
+ * that registers, or a reason to refuse it.
+ */
+public final class NodeAdmission {
+    /* A known store is accepted with its votes when it is the store that the server last talked to.
+     * That needs three things. Its log is complete. Its list of starts has the start that
+     * registered last. And its log ends where the server knows, or later. An older copy lacks the
+     * start; a copy made after that start lacks the end of the log.
+     *
+     * An incomplete store keeps its number, so that its chunks can be copied back, but it is mute:
+     * it has no vote for replica sets from before the fresh epoch. The row keeps what it said of
+     * the store before. If that store comes back, it is mute only for the sets that were committed
+     * meanwhile: the other copy has voted for no others.
+     *
+     * When a store has registered more recently than its row says, this server runs on an older
+     * copy of its own store. The store keeps its votes then.
+     *
+     * A lost answer changes nothing: the store registers again and finds its own start in the row.
+     */
+
+    /** Stores of one name that are not removed. One certificate must not fill the table. */
+    static final int STORES_MAX = 16;
+
+    /** Replaced stores that a row remembers: an administrator may try several backups. */
+    private static final int REPLACED_MAX = 4;
+
+    private NodeAdmission() {}
+
+    /** State of the process that registered last for a store. */
+    public enum LastStart {
+        /** The process is connected, and its last heartbeat is recent. */
+        ANSWERS,
+        /**
+         * Its last heartbeat is recent, or this server has just started and it had no time to speak
+         * yet.
+         */
+        HEARD,
+        SILENT
+    }
+
+    /**
+     * One store on record.
+     *
+     * @param chunks of its last report
+     */
+    public record Known(NodeRow row, LastStart lastStart, long chunks) {}
+
+    /** The answer to the node. */
+    public sealed interface Answer {
+        /**
+         * The node takes no part.
+         *
+         * @param busy whether the reason may soon be over
+         */
+        record Refused(String reason, boolean busy) implements Answer {}
+
+        /** The node is accepted under this row. */
+        record Admitted(NodeRow row) implements Answer {}
+    }
+
+    /** The record of a store that a lost part of the log has admitted under this number. */
+    public static Known former(NodeId id, RegisterNodeRequest request) {
+        NodeRow row = row(id, request, 0, Muteness.NONE, List.of(), null);
+        return new Known(row.withLogEnd(0), LastStart.SILENT, 0);
+    }
+
+    /**
+     * Decides.
+     *
+     * @param all every store that ever registered, ascending by number
+     * @param certificate name in the certificate of the caller
+     * @param freshEpoch above all epochs drawn before
+     * @param lastNumber the last node number that may have been given out
+     */
+    public static Answer decide(
+            List<Known> all,
+            String certificate,
+            RegisterNodeRequest request,
+            long freshEpoch,
+            int lastNumber) {
+        if (!certificate.equals(request.getName())) {
+            return refused(
+                    "its configuration says name: %s, but its certificate is for %s",
+                    request.getName(), certificate);
+        }
+        if (request.getStartsCount() == 0) {
+            return refused("its request names no start");
+        }
+        Known same = null;
+        Known newest = null;
+        Known present = null;
+        for (Known each : all) {
+            if (request.getStoreIdentity().equals(ByteString.copyFrom(each.row.storeIdentity()))) {
+                same = each;
+            }
+            if (each.row.name().equals(request.getName())) {
+                newest = each;
+                present = each.row.gone() ? present : each;
+            }
+        }
+        if (same != null) {
+            return decide(same, request, freshEpoch);
+        }
+        if (request.getChunks() > 0) {
+            return refused(
+                    "its store holds %,d chunks%s, and this cluster does not know it",
+                    request.getChunks(),
+                    request.getLastNode() == 0 ? "" : " of node " + request.getLastNode());
+        }
+        if (present != null && newest != null && !isAllowedBeside(newest, request)) {
+            return refused(
+                    "%s had store %d%s, but this directory is empty. Is the disk mounted?"
+                            + " To begin another store, write new-store: %d into the configuration",
+                    request.getName(),
+                    present.row.id().value(),
+                    present.chunks == 0 ? "" : " with %,d chunks".formatted(present.chunks),
+                    newest.row.id().value());
+        }
+        List<NodeRow> inUse = all.stream().map(Known::row).filter(row -> !row.gone()).toList();
+        if (inUse.size() >= MessageLimits.NODES_MAX) {
+            return refused("a cluster has up to %,d storage nodes", MessageLimits.NODES_MAX);
+        }
+        if (inUse.stream().filter(row -> row.name().equals(certificate)).count() >= STORES_MAX) {
+            return refused(
+                    "%s has %d stores already: remove the old ones with `keelfs node remove`",
+                    certificate, STORES_MAX);
+        }
+        int number = Math.max(lastNumber, all.isEmpty() ? 0 : all.getLast().row.id().value()) + 1;
+        return new Answer.Admitted(
+                row(new NodeId(number), request, freshEpoch, Muteness.NONE, List.of(), null));
+    }
+
+    /** Only the newest store counts: the setting may stay in the configuration. */
+    private static boolean isAllowedBeside(Known newest, RegisterNodeRequest request) {
+        return request.getNewStore() == newest.row.id().value();
+    }
+
+    private static Answer decide(Known known, RegisterNodeRequest request, long freshEpoch) {
+        NodeRow row = known.row;
+        if (!row.name().equals(request.getName())) {
+            return refused("this store belongs to %s", row.name());
+        }
+        if (row.gone()) {
+            return refused(
+                    "its store was node %d, which was removed: move the directory away to begin"
+                            + " another",
+                    row.id().value());
+        }
+        boolean whole = isWhole(row, request);
+        if (known.lastStart == LastStart.ANSWERS
+                || (known.lastStart == LastStart.HEARD && !whole)) {
+            return new Answer.Refused(
+                    "a copy of this store runs at %s"
+                            .formatted(Endpoints.of(row.host(), row.port())),
+                    true);
+        }
+        Muteness mute = row.mute();
+        var replaced = new ArrayList<>(row.replaced());
+        if (!whole) {
+            mute = Muteness.since(freshEpoch);
+            for (NodeRow.Replaced store : row.replaced()) {
+                if (request.getStartsList().contains(store.lastStart())
+                        && !request.getLogDamaged()
+                        && request.getLogEnd() >= store.logEnd()) {
+                    mute = store.mute().and(new Muteness(0, store.epoch(), freshEpoch));
+                    replaced.remove(store);
+                }
+            }
+            replaced.add(
+                    new NodeRow.Replaced(row.lastStart(), row.logEnd(), row.mute(), freshEpoch));
+        }
+        // The store knows more if this server runs on an older copy of its database.
+        mute = mute.and(MutenessCodec.decode(request.getMute()));
+        var kept =
+                List.copyOf(
+                        replaced.subList(
+                                Math.max(0, replaced.size() - REPLACED_MAX), replaced.size()));
+        return new Answer.Admitted(row(row.id(), request, freshEpoch, mute, kept, row));
+    }
+
+    private static boolean isWhole(NodeRow row, RegisterNodeRequest request) {
+        boolean continues =
+                request.getStartsList().contains(row.lastStart())
+                        || request.getRegistration() > row.registration();
+        return continues && !request.getLogDamaged() && request.getLogEnd() >= row.logEnd();
+    }
+
+    private static NodeRow row(
+            NodeId id,
+            RegisterNodeRequest request,
+            long registration,
+            Muteness mute,
+            List<NodeRow.Replaced> replaced,
+            @Nullable NodeRow before) {
+        return new NodeRow(
+                id,
+                request.getStoreIdentity().toByteArray(),
+                request.getName(),
+                request.getHost(),
+                request.getPort(),
+                request.getRack(),
+                false,
+                request.getStarts(request.getStartsCount() - 1),
+                registration,
+                request.getLogEnd(),
+                mute,
+                replaced,
+                before != null && before.draining(),
+                request.getMachine(),
+                before == null ? 0 : before.replacement(),
+                before == null ? 0 : before.maintainedUntilMs());
+    }
+
+    private static Answer refused(String format, @Nullable Object... arguments) {
+        return new Answer.Refused(String.format(Locale.ROOT, format, arguments), false);
+    }
+}

@@ -1,0 +1,49 @@
+package org.keelfs.metadata.nodes;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.rpc.RpcPeer;
+
+/** Both directions between this server and a node. Confined to the service's executor. */
+final class NodeContact {
+    /** One probe may fail because the node has just restarted. */
+    private static final int FAILED_PROBES_MAX = 2;
+
+    private @Nullable RpcPeer connection;
+    private boolean closed;
+    private int failedProbes;
+
+    /** The connection that the node has made, or null. */
+    @Nullable RpcPeer connection() {
+        return connection;
+    }
+
+    /** Whether the node's connection has ended, and no new one has come. */
+    boolean isClosed() {
+        return closed;
+    }
+
+    /** Whether the node does not answer at its port. */
+    boolean isUnreachable() {
+        return failedProbes >= FAILED_PROBES_MAX;
+    }
+
+    /** A new process may listen at another port. */
+    void onRegistered() {
+        closed = false;
+        failedProbes = 0;
+    }
+
+    void onConnected(RpcPeer peer) {
+        connection = peer;
+        closed = false;
+    }
+
+    void onClosed() {
+        connection = null;
+        closed = true;
+    }
+
+    void onProbed(boolean answered) {
+        failedProbes = answered ? 0 : Math.min(failedProbes + 1, FAILED_PROBES_MAX);
+    }
+}

@@ -1,0 +1,54 @@
+package org.keelfs.metadata.nodes;
+
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metrics.Latencies;
+import org.keelfs.model.ChunkId;
+import org.keelfs.wire.MessageLimits;
+
+/**
+ * State of a storage node, as its heartbeats report it. The counts begin with the start of the
+ * node.
+ *
+ * @param chunks replicas that it has
+ * @param trafficBytes sent and received
+ * @param lastScrubMs end of the last complete scrub, milliseconds since 1970; 0: there was none
+ * @param damagedSectors sectors that were found damaged
+ * @param repairedSectors those of them that are good again
+ * @param diskErrors reads that failed
+ * @param diskFailing whether there were so many errors that the disk has to be replaced
+ * @param syncs times to force its log
+ * @param certificateUntilMs end of its certificate, milliseconds since 1970; 0: unknown
+ * @param unreadable some chunks with damaged sectors; null: the node has not told yet
+ */
+public record NodeReport(
+        long totalBytes,
+        long freeBytes,
+        long chunks,
+        long trafficBytes,
+        long lastScrubMs,
+        long damagedSectors,
+        long repairedSectors,
+        long diskErrors,
+        boolean diskFailing,
+        Latencies syncs,
+        long certificateUntilMs,
+        @Nullable Set<ChunkId> unreadable) {
+    /** Of a node that has just started. */
+    public static NodeReport started(long totalBytes, long freeBytes, long chunks) {
+        return new NodeReport(
+                totalBytes, freeBytes, chunks, 0, 0, 0, 0, 0, false, Latencies.NONE, 0, null);
+    }
+
+    /** Whether the node has told which sectors it cannot read. */
+    boolean isComplete() {
+        return unreadable != null;
+    }
+
+    /** Whether the node has lost sectors of its replica, or may have. */
+    boolean hasLostPartOf(ChunkId chunk) {
+        return unreadable != null
+                && (unreadable.size() >= MessageLimits.UNREADABLE_CHUNKS_MAX
+                        || unreadable.contains(chunk));
+    }
+}

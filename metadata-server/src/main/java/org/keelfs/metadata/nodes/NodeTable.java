@@ -1,0 +1,530 @@
+package org.keelfs.metadata.nodes;
+
+import com.google.protobuf.ByteString;
+import java.util.Collection;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
+import org.keelfs.metadata.monitor.ClockDifference;
+import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.PlaceableSpace;
+import org.keelfs.metadata.placement.Placement;
+import org.keelfs.metrics.Latencies;
+import org.keelfs.metrics.RecentLatencies;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.wire.proto.MetadataProto.Replica;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
+
+/** The storage nodes, as recorded and as last heard. Confined to the service's executor. */
+public final class NodeTable {
+    /** Chunks that are listed for one node. With more, all of its replicas are compared. */
+    public static final int MISSED_CHUNKS_MAX = 4_096;
+
+    /** Heartbeats that may be missing: one lost, one late. */
+    private static final int MISSED_MAX = 3;
+
+    /** A new replica counts as load for about this many heartbeats. */
+    private static final double LOAD_DECAY = 0.9;
+
+    /** Mounts that write to a chunk bring a node that comes back up to date by themselves. */
+    private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(10);
+
+    private static final long COMPARE_NS = TimeUnit.DAYS.toNanos(1);
+
+    /** Pause before the next comparison of a replica that did not answer or stayed behind. */
+    static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
+
+    private final long silenceNs;
+
+    /**
+     * Time of this server's start, or of the end of its last standstill. Silence before does not
+     * count: heartbeats could not be read.
+     */
+    private long listensSinceNs;
+
+    private long tickedNs;
+    private final Map<NodeId, Node> nodes = new TreeMap<>();
+
+    /**
+     * When the replicas of a node are compared with the others next.
+     *
+     * @param wasAway whether it may have missed writes. A new store has missed nothing
+     */
+    private record Comparison(long atNs, boolean wasAway) {}
+
+    /** One node. */
+    public static final class Node {
+        private NodeRow row;
+        private boolean registered;
+        private final NodeContact contact = new NodeContact();
+        private final MissedChunks missed = new MissedChunks();
+        private long heardNs;
+        private Comparison next = new Comparison(0, false);
+        private double load;
+        private NodeReport report = NodeReport.started(0, 0, 0);
+        private long bytesPerSecond;
+
+        private final RecentLatencies syncs = new RecentLatencies();
+        private final ClockDifference clock = new ClockDifference();
+
+        private Node(NodeRow row) {
+            this.row = row;
+        }
+
+        /** Whether it was away or missed writes, and its replicas are not yet known to be equal. */
+        public boolean mayBeBehind() {
+            return next.wasAway || !missed.isEmpty();
+        }
+
+        /** Replicas that did not answer their last comparison, or stayed behind. */
+        public long unrepairedChunks() {
+            return missed.unrepaired();
+        }
+
+        /** Whether it does not answer this server at its port. */
+        public boolean isUnreachable() {
+            return contact.isUnreachable();
+        }
+
+        public NodeRow row() {
+            return row;
+        }
+
+        /** Whether the node has registered since this server started. */
+        public boolean isRegistered() {
+            return registered;
+        }
+
+        public NodeReport report() {
+            return report;
+        }
+
+        public ClockDifference clock() {
+            return clock;
+        }
+
+        /** Times to force its log, of the last half minute to a minute. */
+        public Latencies recentSyncs() {
+            return syncs.read();
+        }
+
+        /** Bytes that it sent and received between its last two heartbeats. */
+        public long bytesPerSecond() {
+            return bytesPerSecond;
+        }
+    }
+
+    /**
+     * @param onRecord the nodes on record
+     * @param heartbeatNs time between their heartbeats
+     */
+    public NodeTable(List<NodeRow> onRecord, long heartbeatNs, long nowNs) {
+        this.silenceNs = MISSED_MAX * heartbeatNs;
+        this.listensSinceNs = nowNs;
+        this.tickedNs = nowNs;
+        onRecord.forEach(row -> nodes.put(row.id(), new Node(row)));
+    }
+
+    /** Notices when this server itself was stopped or busy. Called several times a second. */
+    public void tick(long nowNs) {
+        if (nowNs - tickedNs >= silenceNs) {
+            listensSinceNs = nowNs;
+        }
+        tickedNs = nowNs;
+    }
+
+    /** Updates a registered node, before the node gets its answer. */
+    public void onRegistered(NodeRow row, long totalBytes, long freeBytes, long nowNs) {
+        boolean known = nodes.containsKey(row.id());
+        Node node = nodes.computeIfAbsent(row.id(), _ -> new Node(row));
+        node.row = row;
+        node.registered = true;
+        node.contact.onRegistered();
+        node.heardNs = nowNs;
+        node.next = new Comparison(nowNs + SETTLE_NS, known);
+        node.report = NodeReport.started(totalBytes, freeBytes, node.report.chunks());
+        node.bytesPerSecond = 0;
+    }
+
+    /** Sets the connection of a node. Returns whether it is a new one. */
+    public boolean onConnected(NodeId id, RpcPeer connection) {
+        Node node = nodes.get(id);
+        if (node == null || connection.equals(node.contact.connection())) {
+            return false;
+        }
+        node.contact.onConnected(connection);
+        return true;
+    }
+
+    /** This connection has ended. */
+    public void onDisconnected(RpcPeer connection) {
+        for (Node node : nodes.values()) {
+            if (connection.equals(node.contact.connection())) {
+                node.contact.onClosed();
+            }
+        }
+    }
+
+    /** A node that answers again has missed the writes in between. */
+    void onProbed(NodeId id, boolean answered, long nowNs) {
+        Node node = nodes.get(id);
+        if (node != null) {
+            if (answered && node.isUnreachable()) {
+                node.next = new Comparison(nowNs + SETTLE_NS, true);
+            }
+            node.contact.onProbed(answered);
+        }
+    }
+
+    /** Replaces a row that changed without a registration. */
+    public void update(NodeRow row) {
+        Node node = nodes.get(row.id());
+        if (node != null) {
+            node.row = row;
+        }
+    }
+
+    /** Input of {@link NodeAdmission} for a caller on this connection. */
+    public List<NodeAdmission.Known> known(RpcPeer asking, long nowNs) {
+        return nodes.values().stream()
+                .map(
+                        node ->
+                                new NodeAdmission.Known(
+                                        node.row,
+                                        lastStart(node, asking, nowNs),
+                                        node.report.chunks()))
+                .toList();
+    }
+
+    private NodeAdmission.LastStart lastStart(Node node, RpcPeer asking, long nowNs) {
+        if (!isHeard(node.row.id(), nowNs)) {
+            // Running nodes have no time to report when this server starts or stood still.
+            return nowNs - listensSinceNs < silenceNs
+                    ? NodeAdmission.LastStart.HEARD
+                    : NodeAdmission.LastStart.SILENT;
+        }
+        RpcPeer connection = node.contact.connection();
+        return connection == null || connection.equals(asking)
+                ? NodeAdmission.LastStart.HEARD
+                : NodeAdmission.LastStart.ANSWERS;
+    }
+
+    /** Updates a node after its heartbeat. Returns whether its disk has just begun to fail. */
+    public boolean onHeartbeat(Node node, NodeReport report, long nowNs) {
+        boolean fails = report.diskFailing() && !node.report.diskFailing();
+        long before = node.report.trafficBytes();
+        if (!isAlive(node.row.id(), nowNs)) {
+            node.next = new Comparison(nowNs + SETTLE_NS, true);
+        }
+        if (before > 0 && nowNs > node.heardNs) {
+            double seconds = (nowNs - node.heardNs) / 1e9;
+            node.bytesPerSecond = (long) ((report.trafficBytes() - before) / seconds);
+        }
+        node.syncs.onCount(report.syncs(), nowNs);
+        node.heardNs = nowNs;
+        node.report = report;
+        node.load *= LOAD_DECAY;
+        return fails;
+    }
+
+    public @Nullable Node node(NodeId id) {
+        return nodes.get(id);
+    }
+
+    /** All nodes, also removed ones. */
+    public Collection<Node> all() {
+        return nodes.values();
+    }
+
+    /** Whether all these nodes have told which sectors they cannot read. */
+    public boolean haveReported(ReplicaSet members) {
+        return members.nodes().stream().allMatch(id -> reportOf(id).isComplete());
+    }
+
+    /** Whether one of these nodes has lost sectors of its replica, or may have. */
+    public boolean haveLostPartOf(ChunkId chunk, ReplicaSet members) {
+        return members.nodes().stream().anyMatch(id -> reportOf(id).hasLostPartOf(chunk));
+    }
+
+    private NodeReport reportOf(NodeId id) {
+        Node node = nodes.get(id);
+        return node == null ? NodeReport.started(0, 0, 0) : node.report;
+    }
+
+    /** Whether the node's last heartbeat is recent, and its connection has not ended. */
+    public boolean isAlive(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        return node != null && !node.contact.isClosed() && isHeard(id, nowNs);
+    }
+
+    /** Whether the node is alive and answers at its port. Only then its replicas count. */
+    public boolean answers(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        return node != null && !node.isUnreachable() && isAlive(id, nowNs);
+    }
+
+    /** Whether the node's last heartbeat is recent. */
+    public boolean isHeard(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        return node != null
+                && node.registered
+                && !node.row.gone()
+                && nowNs - node.heardNs < silenceNs;
+    }
+
+    /**
+     * Living nodes that may have missed writes, so that their replicas have to be compared with the
+     * others: those that were away, and each one once a day. A comparison walks over all chunks, so
+     * the server waits a moment for other nodes that have just come back.
+     */
+    public Set<NodeId> toCompare(long nowNs) {
+        Set<NodeId> due = new LinkedHashSet<>();
+        boolean moreSoon = false;
+        boolean overdue = false;
+        for (Node node : nodes.values()) {
+            long lateNs = nowNs - node.next.atNs;
+            if (answers(node.row.id(), nowNs)) {
+                moreSoon |= lateNs < 0 && lateNs >= -SETTLE_NS;
+                overdue |= lateNs >= SETTLE_NS;
+                if (lateNs >= 0) {
+                    due.add(node.row.id());
+                }
+            }
+        }
+        return moreSoon && !overdue ? Set.of() : due;
+    }
+
+    /** The replicas of these nodes were compared from this time on. */
+    public void onCompared(Set<NodeId> compared, long beganNs) {
+        for (Node node : nodes.values()) {
+            if (compared.contains(node.row.id())) {
+                node.missed.onCompared(_ -> true, beganNs);
+            }
+            // The node may have been away again meanwhile.
+            if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
+                node.next = new Comparison(beganNs + COMPARE_NS, false);
+            }
+        }
+    }
+
+    /** A mount reports a write that a node has not acknowledged. Chunk 0 stands for many. */
+    public void onMissed(NodeId id, ChunkId chunk, long nowNs) {
+        compareLater(id, chunk, nowNs, false);
+    }
+
+    /** A replica has not answered its comparison, or has stayed behind. */
+    public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
+        compareLater(id, chunk, nowNs, true);
+    }
+
+    private void compareLater(NodeId id, ChunkId chunk, long nowNs, boolean unrepaired) {
+        Node node = nodes.get(id);
+        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, unrepaired))) {
+            return;
+        }
+        long atNs = unrepaired ? nowNs + RETRY_NS : nowNs;
+        // A comparison that begins later covers this chunk. An earlier one may be past it.
+        if (!node.next.wasAway || atNs - node.next.atNs > 0) {
+            node.next = new Comparison(atNs, true);
+        }
+    }
+
+    /** Single chunks to compare now. Those of a node that was away wait for its comparison. */
+    public Set<ChunkId> chunksToCompare(long nowNs) {
+        return nodes.values().stream()
+                .filter(node -> !node.next.wasAway && answers(node.row.id(), nowNs))
+                .flatMap(node -> node.missed.due(nowNs))
+                .limit(MISSED_CHUNKS_MAX)
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** The replicas of these chunks were compared from this time on. */
+    public void onChunksCompared(Set<ChunkId> compared, long beganNs) {
+        nodes.values().forEach(node -> node.missed.onCompared(compared::contains, beganNs));
+    }
+
+    /** The replicas of all chunks were compared from this time on. */
+    public void onAllChunksCompared(long beganNs) {
+        nodes.values().forEach(node -> node.missed.onCompared(_ -> true, beganNs));
+    }
+
+    /** Nodes that are alive. */
+    public Set<NodeId> living(long nowNs) {
+        return nodes.keySet().stream()
+                .filter(id -> isAlive(id, nowNs))
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /**
+     * Nodes whose chunks must move: the {@link #lost} ones, and behind them those that an
+     * administrator drains.
+     */
+    public Set<NodeId> leaving(long silentMs, Clock clock) {
+        Set<NodeId> leaving = lost(silentMs, clock);
+        nodes.values().stream()
+                .filter(node -> node.row.draining())
+                .forEach(node -> leaving.add(node.row.id()));
+        return leaving;
+    }
+
+    /** Removed nodes, and those that are silent for this long without announced maintenance. */
+    public Set<NodeId> lost(long silentMs, Clock clock) {
+        long nowNs = clock.nanoTime();
+        long nowMs = clock.wallNs() / 1_000_000;
+        Set<NodeId> lost = new LinkedHashSet<>();
+        for (Node node : nodes.values()) {
+            NodeId id = node.row.id();
+            boolean silent = !isAlive(id, nowNs) && silentMs(id, nowNs) >= silentMs;
+            boolean maintained = node.row.maintainedUntilMs() > nowMs;
+            if (node.row.gone() || (silent && !maintained)) {
+                lost.add(id);
+            }
+        }
+        return lost;
+    }
+
+    /** A replica for a message: the node's address, and the receiver's capability there. */
+    public Replica describe(NodeId id, SignedCapability capability, long nowNs) {
+        var replica =
+                Replica.newBuilder()
+                        .setNode(id.value())
+                        .setCapability(capability)
+                        .setAlive(isAlive(id, nowNs));
+        Node node = nodes.get(id);
+        if (node != null) {
+            replica.setName(node.row.name()).setHost(node.row.host()).setPort(node.row.port());
+        }
+        return replica.build();
+    }
+
+    /** {@link RpcPeer#subject} of the node, or null without a connection. */
+    public @Nullable ByteString subject(NodeId id) {
+        Node node = nodes.get(id);
+        RpcPeer connection = node == null ? null : node.contact.connection();
+        return connection == null ? null : connection.subject();
+    }
+
+    /** Milliseconds since the last heartbeat, as far as this server could hear one. */
+    public long silentMs(NodeId id, long nowNs) {
+        Node node = nodes.get(id);
+        long silentNs = nowNs - listensSinceNs;
+        if (node != null && node.registered) {
+            silentNs = Math.min(silentNs, nowNs - node.heardNs);
+        }
+        return silentNs / 1_000_000;
+    }
+
+    /**
+     * Nodes to which replicas may move. Of all stores under one certificate only the live one
+     * counts, or else the newest. So two replicas of a chunk never share a certificate.
+     */
+    public List<Candidate> candidates(long nowNs) {
+        return candidates(node -> !isLastChoice(node), nowNs);
+    }
+
+    private List<Candidate> candidates(Predicate<Node> filter, long nowNs) {
+        Map<String, Candidate> byName = new TreeMap<>();
+        for (Node node : nodes.values()) {
+            if (!node.row.gone() && filter.test(node)) {
+                byName.merge(
+                        node.row.name(),
+                        candidate(node, nowNs),
+                        (older, newer) -> older.alive() && !newer.alive() ? older : newer);
+            }
+        }
+        return List.copyOf(byName.values());
+    }
+
+    private static boolean isLastChoice(Node node) {
+        return node.row.draining() || node.isUnreachable();
+    }
+
+    private Set<NodeId> lastChoices() {
+        return nodes.values().stream()
+                .filter(NodeTable::isLastChoice)
+                .map(node -> node.row.id())
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
+    /** {@link Placement#choose}. Draining and unreachable nodes are the last choice. */
+    public ReplicaSet choose(int replicas, long seed, long nowNs) {
+        return Placement.choose(candidates(_ -> true, nowNs), lastChoices(), replicas, seed);
+    }
+
+    /** Bytes of files with this many replicas that {@link #choose} can still place. */
+    public long placeableBytes(int replicas, long nowNs) {
+        return PlaceableSpace.bytes(candidates(_ -> true, nowNs), lastChoices(), replicas);
+    }
+
+    /** Whether each node has reported its space since the server started. */
+    public boolean haveAllReported() {
+        return nodes.values().stream().allMatch(n -> n.row.gone() || n.report.totalBytes() > 0);
+    }
+
+    /** Bytes in use on the disks of all nodes, by their last reports. */
+    public long usedBytes() {
+        return nodes.values().stream()
+                .filter(node -> !node.row.gone())
+                .mapToLong(node -> Math.max(0, node.report.totalBytes() - node.report.freeBytes()))
+                .sum();
+    }
+
+    /** Whether another store under the same certificate was begun later, and lives. */
+    public boolean hasLaterStore(NodeId id, long nowNs) {
+        Node old = nodes.get(id);
+        return old != null
+                && nodes.values().stream()
+                        .map(Node::row)
+                        .anyMatch(
+                                row ->
+                                        row.name().equals(old.row.name())
+                                                && row.id().compareTo(id) > 0
+                                                && isAlive(row.id(), nowNs));
+    }
+
+    /** For each node that an administrator replaces the node that gets its chunks. */
+    public Map<NodeId, NodeId> replacements() {
+        return nodes.values().stream()
+                .filter(node -> node.row.replacement() != 0)
+                .collect(
+                        Collectors.toUnmodifiableMap(
+                                node -> node.row.id(), node -> new NodeId(node.row.replacement())));
+    }
+
+    /** All nodes, with those that get no replicas any more. */
+    public List<Candidate> places(long nowNs) {
+        return nodes.values().stream().map(node -> candidate(node, nowNs)).toList();
+    }
+
+    private Candidate candidate(Node node, long nowNs) {
+        return new Candidate(
+                node.row.id(),
+                node.row.rack(),
+                node.row.machine(),
+                node.registered ? node.report.freeBytes() : Long.MAX_VALUE >>> 1,
+                node.report.totalBytes(),
+                (long) node.load,
+                isAlive(node.row.id(), nowNs));
+    }
+
+    /** Counts a new chunk as load of its nodes. */
+    public void notePlaced(ReplicaSet replicas) {
+        for (NodeId id : replicas.nodes()) {
+            Node node = nodes.get(id);
+            if (node != null) {
+                node.load += 1;
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+package org.keelfs.metadata.nodes;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Clock;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Tables;
+
+/**
+ * A mount that dies does not report the writes that replicas have missed. So the server compares
+ * the chunks of all files that the mount could write. Confined to the service's executor.
+ */
+public record UnreportedWrites(MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes) {
+    private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
+
+    /** The session has lost its connection, or is being evicted. It still has its leases. */
+    public void onSilent(SessionId session) {
+        List<InodeId> files = leases.writable(session, LIMIT);
+        List<ChunkRow> rows = log.read(tables -> chunksOf(tables, files));
+        long nowNs = clock.nanoTime();
+        if (files.size() == LIMIT || rows.size() >= LIMIT) {
+            nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
+            return;
+        }
+        for (ChunkRow row : rows) {
+            row.replicas().nodes().forEach(node -> nodes.onMissed(node, row.id(), nowNs));
+        }
+    }
+
+    private static List<ChunkRow> chunksOf(Tables tables, List<InodeId> files) {
+        List<ChunkRow> rows = new ArrayList<>();
+        for (int i = 0; i < files.size() && rows.size() < LIMIT; i++) {
+            for (ChunkPlace place : tables.placesFrom(files.get(i), 0, LIMIT)) {
+                ChunkRow row = tables.chunk(place.chunk());
+                if (row != null) {
+                    rows.add(row);
+                }
+            }
+        }
+        return rows;
+    }
+}

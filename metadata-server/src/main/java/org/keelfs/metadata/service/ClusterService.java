@@ -1,0 +1,231 @@
+package org.keelfs.metadata.service;
+
+import java.util.List;
+import java.util.concurrent.Executor;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.command.CreateVolumeCommand;
+import org.keelfs.metadata.command.SetHealingCommand;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
+import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
+import org.keelfs.wire.proto.MetadataProto.HealReply;
+import org.keelfs.wire.proto.MetadataProto.HealRequest;
+import org.keelfs.wire.proto.MetadataProto.StatfsReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Calls about volumes and the state of the cluster. Confined to the service's executor. */
+public final class ClusterService {
+    private static final Logger LOG = LoggerFactory.getLogger(ClusterService.class);
+
+    private static final long DIAGNOSE_TIMEOUT_MS = 8_000;
+
+    /** Free inode numbers in statfs. The real limit is 2^63. */
+    private static final long INODES_FREE = 1L << 40;
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final Healer healer;
+    private final ClusterStatus status;
+    private final Blockers blockers;
+    private final Sessions sessions;
+    private final long configuredRate;
+
+    /**
+     * @param configuredRate bytes per second that each node copies, until an administrator says
+     *     otherwise
+     */
+    public ClusterService(
+            MetadataLog log,
+            Executor executor,
+            Clock clock,
+            NodeTable nodes,
+            Healer healer,
+            ClusterStatus status,
+            Blockers blockers,
+            Sessions sessions,
+            long configuredRate) {
+        this.log = log;
+        this.executor = executor;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.healer = healer;
+        this.status = status;
+        this.blockers = blockers;
+        this.sessions = sessions;
+        this.configuredRate = configuredRate;
+        healer.setRate(log.read(tables -> SetHealingCommand.inForce(tables, configuredRate)));
+    }
+
+    /** Decodes a call on the connection's event loop. The returned task runs on the executor. */
+    Runnable decoded(RpcRequest rpc) {
+        return switch (rpc.method()) {
+            case VOLUME -> {
+                var request = rpc.decode(VolumeRequest.parser());
+                yield () -> volume(rpc, request);
+            }
+            case HEAL -> {
+                var request = rpc.decode(HealRequest.parser());
+                yield () -> heal(rpc, request);
+            }
+            case STATUS -> () -> rpc.reply(status.read(rpc.role() == Role.ADMIN));
+            case DIAGNOSE -> {
+                var request = rpc.decode(DiagnoseRequest.parser());
+                yield () -> diagnose(rpc, new SessionId(request.getSession()));
+            }
+            case EXPLAIN -> {
+                var request = rpc.decode(ExplainRequest.parser());
+                yield () -> blockers.explain(rpc, request);
+            }
+            default -> throw new RpcException(RpcStatus.REFUSED, "not about the cluster");
+        };
+    }
+
+    /** A mount is reached over its own connection only. */
+    private void diagnose(RpcRequest rpc, SessionId mount) {
+        Session session = sessions.find(mount);
+        RpcPeer peer = session == null ? null : session.peer();
+        if (peer == null) {
+            rpc.fail(RpcStatus.UNREACHABLE, "the mount is not connected");
+            return;
+        }
+        CallAnswers.send(
+                rpc,
+                peer.call(
+                                RpcMethod.DIAGNOSE,
+                                DiagnoseRequest.getDefaultInstance(),
+                                DIAGNOSE_TIMEOUT_MS)
+                        .thenApply(
+                                reply -> {
+                                    try {
+                                        return reply.decode(DiagnoseReply.parser());
+                                    } finally {
+                                        reply.release();
+                                    }
+                                }));
+    }
+
+    private void volume(RpcRequest rpc, VolumeRequest request) {
+        switch (request.getRequestCase()) {
+            case CREATE -> createVolume(rpc, request.getCreate());
+            case INFO -> {
+                List<VolumeRow> found =
+                        volumes(rpc.peer().identity()).stream()
+                                .filter(row -> row.name().equals(request.getInfo()))
+                                .toList();
+                rpc.reply(
+                        found.isEmpty()
+                                ? refusedVolume(
+                                        new FsException(
+                                                Errno.ENOENT,
+                                                "there is no volume '" + request.getInfo() + "'"))
+                                : volumeReply(found));
+            }
+            case LIST -> rpc.reply(volumeReply(volumes(rpc.peer().identity())));
+            case REQUEST_NOT_SET ->
+                    rpc.reply(refusedVolume(new FsException(Errno.EINVAL, "nothing asked")));
+        }
+    }
+
+    /** The volumes that a caller may know of. */
+    private List<VolumeRow> volumes(PeerIdentity caller) {
+        return log.read(tables -> tables.volumes()).stream()
+                .filter(row -> caller.mayUse(row.name()))
+                .toList();
+    }
+
+    private static VolumeReply volumeReply(List<VolumeRow> rows) {
+        return VolumeReply.newBuilder()
+                .addAllVolumes(rows.stream().map(Wire::encode).toList())
+                .build();
+    }
+
+    private static VolumeReply refusedVolume(FsException e) {
+        return VolumeReply.newBuilder()
+                .setErrno(e.errno().number())
+                .setMessage(String.valueOf(e.getMessage()))
+                .build();
+    }
+
+    private void createVolume(RpcRequest rpc, VolumeInfo volume) {
+        if (rpc.role() != Role.ADMIN) {
+            throw new RpcException(RpcStatus.REFUSED, "only an administrator makes volumes");
+        }
+        var command =
+                new CreateVolumeCommand(
+                        volume.getName(),
+                        volume.getChunkBytes(),
+                        volume.getReplicas(),
+                        volume.getKeyring().toByteArray(),
+                        volume.getRootUid(),
+                        volume.getRootGid(),
+                        clock.wallNs());
+        var _ =
+                log.submitForced(command)
+                        .whenCompleteAsync(
+                                (row, failure) -> {
+                                    if (failure == null) {
+                                        LOG.info("Volume '{}' is created", row.name());
+                                        rpc.reply(volumeReply(List.of(row)));
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(refusedVolume(e));
+                                    } else {
+                                        CallAnswers.fail(rpc, failure);
+                                    }
+                                },
+                                executor);
+    }
+
+    /** Pauses healing, or changes its speed. A restart of the server does not end this. */
+    private void heal(RpcRequest rpc, HealRequest request) {
+        CallAnswers.send(
+                rpc,
+                log.submitForced(SetHealingCommand.of(request, configuredRate))
+                        .thenApplyAsync(
+                                rate -> {
+                                    LOG.info("Healing copies at most {} bytes/s", rate);
+                                    healer.setRate(rate);
+                                    return HealReply.getDefaultInstance();
+                                },
+                                executor));
+    }
+
+    /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
+    void statfs(RpcRequest rpc, int volume) {
+        VolumeRow row = log.read(tables -> tables.volume(volume));
+        int replicas = row == null ? 1 : row.replicas();
+        long free = nodes.placeableBytes(replicas, clock.nanoTime());
+        long inodes = log.read(tables -> tables.counter(Counter.LIVE_INODES));
+        rpc.reply(
+                StatfsReply.newBuilder()
+                        .setTotalBytes(nodes.usedBytes() / replicas + free)
+                        .setFreeBytes(free)
+                        .setInodes(inodes + INODES_FREE)
+                        .setInodesFree(INODES_FREE)
+                        .setIncomplete(!nodes.haveAllReported())
+                        .build());
+    }
+}

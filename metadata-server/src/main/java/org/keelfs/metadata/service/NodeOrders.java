@@ -1,0 +1,325 @@
+package org.keelfs.metadata.service;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.IntPredicate;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.command.PutNodeCommand;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeProbes;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.NodeDuty;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Orders of administrators about storage nodes. An order is refused if the cluster could not work
+ * after it. The decision waits for a count of the chunks, and then asks the nodes: heartbeats show
+ * a death only after some seconds. Confined to the service's executor.
+ */
+public final class NodeOrders {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeOrders.class);
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final ReplicaCensus census;
+    private final NodeProbes probes;
+    private final Healer healer;
+
+    public NodeOrders(
+            MetadataLog log,
+            Executor executor,
+            Clock clock,
+            NodeTable nodes,
+            ReplicaCensus census,
+            NodeProbes probes,
+            Healer healer) {
+        this.log = log;
+        this.executor = executor;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.census = census;
+        this.probes = probes;
+        this.healer = healer;
+    }
+
+    /** Removes a node whose store will not come back. */
+    void remove(RpcRequest rpc, RemoveNodeRequest request) {
+        decide(
+                rpc,
+                !request.getForce(),
+                answering -> {
+                    NodeRow row = find(request.getNode(), request.getId());
+                    if (rpc.isCancelled()) {
+                        throw new FsException(Errno.ECANCELED, "the administrator has gone");
+                    }
+                    if (!request.getForce()) {
+                        requireMajorities(row, answering);
+                        requireOtherNodes(row, _ -> true, "add a node first, or use --force");
+                    }
+                    long held = heldBy(row);
+                    LOG.warn(
+                            "{} ('{}') is removed; {} chunks were there",
+                            row.id(),
+                            row.name(),
+                            held);
+                    return record(row.removed()).thenApply(_ -> about(row, held).build());
+                });
+    }
+
+    /** Drains a node, announces its maintenance, or ends both. Answers how many chunks it has. */
+    void change(RpcRequest rpc, ChangeNodeRequest request) {
+        boolean asks = !request.getWaits() && request.getDuty() != NodeDuty.SERVES;
+        decide(
+                rpc,
+                asks,
+                answering -> {
+                    NodeRow before = find(request.getNode(), request.getId());
+                    NodeRow row = ordered(request, before, answering);
+                    NodeReply reply = about(row, heldBy(row)).setMessage(healer.needs()).build();
+                    if (row.equals(before)) {
+                        return CompletableFuture.completedFuture(reply);
+                    }
+                    LOG.info("{} ('{}') {}", row.id(), row.name(), duty(row));
+                    return record(row).thenApply(_ -> reply);
+                });
+    }
+
+    /**
+     * @param asks whether the order needs the nodes that answer
+     * @param order refuses by an FsException
+     */
+    private void decide(
+            RpcRequest rpc,
+            boolean asks,
+            Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
+        census.afterNextCount(
+                () -> {
+                    CompletableFuture<Set<NodeId>> answering =
+                            asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
+                    CallAnswers.send(
+                            rpc,
+                            answering
+                                    .thenComposeAsync(order, executor)
+                                    .exceptionallyCompose(NodeOrders::refusal));
+                });
+    }
+
+    private static CompletableFuture<NodeReply> refusal(Throwable failure) {
+        if (!(Futures.cause(failure) instanceof FsException e)) {
+            return CompletableFuture.failedFuture(failure);
+        }
+        return CompletableFuture.completedFuture(
+                NodeReply.newBuilder()
+                        .setErrno(e.errno().number())
+                        .setMessage(String.valueOf(e.getMessage()))
+                        .build());
+    }
+
+    private CompletableFuture<NodeRow> record(NodeRow row) {
+        nodes.update(row);
+        return log.submitForced(new PutNodeCommand(row));
+    }
+
+    private long heldBy(NodeRow row) {
+        return census.lossOf(row.id(), Set.of()).held();
+    }
+
+    /** The node's row after this order. */
+    private NodeRow ordered(ChangeNodeRequest request, NodeRow before, Set<NodeId> answering) {
+        if (request.getWaits()) {
+            if (!before.draining()) {
+                throw new FsException(Errno.ECANCELED, before.name() + " is not drained any more");
+            }
+            return before;
+        }
+        if (request.getDuty() == NodeDuty.MAINTAINED) {
+            if (!request.getForce()) {
+                if (before.draining()) {
+                    throw new FsException(
+                            Errno.EBUSY,
+                            before.name() + " is being drained; --force ends the drain");
+                }
+                requireMajorities(before, answering);
+            }
+            return before.maintainedUntil(nowMs() + request.getMaintenanceMs());
+        }
+        if (request.getDuty() != NodeDuty.DRAINED) {
+            return before.serving();
+        }
+        int by =
+                request.getReplacement().isEmpty()
+                        ? 0
+                        : replacement(request.getReplacement(), before);
+        // For a drain that is under way, the command only waits.
+        if (!before.draining()) {
+            requireTargets(before, answering);
+        }
+        return before.drainedTo(by);
+    }
+
+    /** A node under maintenance may be switched off at any moment, so it does not count. */
+    private void requireMajorities(NodeRow leaving, Set<NodeId> answering) {
+        Set<NodeId> staying =
+                others(leaving)
+                        .filter(row -> row.maintainedUntilMs() <= nowMs())
+                        .map(NodeRow::id)
+                        .filter(answering::contains)
+                        .collect(Collectors.toUnmodifiableSet());
+        String absent =
+                others(leaving)
+                        .filter(row -> !staying.contains(row.id()))
+                        .map(NodeRow::name)
+                        .limit(8)
+                        .collect(Collectors.joining(", "));
+        String why =
+                (absent.isEmpty() ? "" : " (not answering or under maintenance: " + absent + ")")
+                        + "; --force does it nevertheless";
+        var loss = census.lossOf(leaving.id(), staying);
+        if (loss.withoutMajority() > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "without %s, %,d of its %,d chunks could not be used, and %,d have no other replica%s"
+                            .formatted(
+                                    leaving.name(),
+                                    loss.withoutMajority(),
+                                    loss.held(),
+                                    loss.lost(),
+                                    why));
+        }
+        if (answering.contains(leaving.id())) {
+            requireVolumes(leaving, replicas -> staying.size() > replicas / 2, why);
+        }
+    }
+
+    private void requireTargets(NodeRow drained, Set<NodeId> answering) {
+        requireOtherNodes(drained, row -> !row.draining(), "add a node first");
+        Set<NodeId> targets =
+                nodes.candidates(clock.nanoTime()).stream()
+                        .filter(Candidate::hasRoom)
+                        .map(Candidate::node)
+                        .filter(answering::contains)
+                        .collect(Collectors.toUnmodifiableSet());
+        long stuck = census.withoutTarget(drained.id(), targets);
+        if (stuck > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "no live node with free space can take %,d chunks of %s: add a node first"
+                            .formatted(stuck, drained.name()));
+        }
+    }
+
+    private void requireOtherNodes(NodeRow leaving, Predicate<NodeRow> counts, String advice) {
+        long left = names(others(leaving).filter(counts));
+        requireVolumes(leaving, replicas -> left >= replicas, ": " + advice);
+    }
+
+    /** A volume that has too few nodes already does not stop an order. */
+    private void requireVolumes(NodeRow leaving, IntPredicate works, String advice) {
+        long all = names(rows());
+        for (VolumeRow volume : log.read(tables -> tables.volumes())) {
+            if (volume.replicas() <= all && !works.test(volume.replicas())) {
+                throw new FsException(
+                        Errno.EBUSY,
+                        "without %s, no new file of volume %s could get its %d replicas%s"
+                                .formatted(
+                                        leaving.name(), volume.name(), volume.replicas(), advice));
+            }
+        }
+    }
+
+    /** Two replicas of a chunk never share a certificate. */
+    private static long names(Stream<NodeRow> rows) {
+        return rows.map(NodeRow::name).distinct().count();
+    }
+
+    private Stream<NodeRow> rows() {
+        return nodes.all().stream().map(NodeTable.Node::row).filter(row -> !row.gone());
+    }
+
+    private Stream<NodeRow> others(NodeRow but) {
+        return rows().filter(row -> !row.id().equals(but.id()));
+    }
+
+    private long nowMs() {
+        return clock.wallNs() / 1_000_000;
+    }
+
+    /** The node with this number, or else with this name. Node 1 may be named node2. */
+    private NodeRow find(String name, int id) {
+        if (id != 0) {
+            return rows().filter(row -> row.id().value() == id)
+                    .findFirst()
+                    .orElseThrow(
+                            () -> new FsException(Errno.ENOENT, "there is no node with ID " + id));
+        }
+        List<NodeRow> stores = storesOf(name);
+        if (stores.size() > 1) {
+            List<Integer> ids = stores.stream().map(row -> row.id().value()).toList();
+            throw new FsException(
+                    Errno.EINVAL,
+                    "%s has several stores: give --id with one of %s".formatted(name, ids));
+        }
+        return stores.getFirst();
+    }
+
+    /** The number of the newest store with this name. It may replace an older one of its name. */
+    private int replacement(String name, NodeRow replaced) {
+        NodeId by = storesOf(name).getLast().id();
+        if (by.equals(replaced.id())) {
+            throw new FsException(Errno.EINVAL, replaced.name() + " cannot replace itself");
+        }
+        return by.value();
+    }
+
+    /** One or more stores, the oldest first. */
+    private List<NodeRow> storesOf(String name) {
+        List<NodeRow> stores = rows().filter(row -> row.name().equals(name)).toList();
+        if (stores.isEmpty()) {
+            String hint =
+                    name.matches("[0-9]+")
+                            ? "; for the node with this number say --id " + name
+                            : "";
+            throw new FsException(Errno.ENOENT, "there is no node named " + name + hint);
+        }
+        return stores;
+    }
+
+    private static String duty(NodeRow row) {
+        if (row.draining()) {
+            return "is being drained";
+        }
+        return row.maintainedUntilMs() > 0
+                ? "is under maintenance until " + Instant.ofEpochMilli(row.maintainedUntilMs())
+                : "serves as usual";
+    }
+
+    private static NodeReply.Builder about(NodeRow row, long chunks) {
+        return NodeReply.newBuilder()
+                .setNode(row.id().value())
+                .setName(row.name())
+                .setChunks(chunks);
+    }
+}

@@ -1,0 +1,319 @@
+package org.keelfs.metadata.service;
+
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Endpoints;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.command.PutNodeCommand;
+import org.keelfs.metadata.gc.Garbage;
+import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.layout.CapabilityIssuer;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeAdmission;
+import org.keelfs.metadata.nodes.NodeReport;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.restore.LogMarks;
+import org.keelfs.metrics.Latencies;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.capability.CapabilityKeys;
+import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
+import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
+import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
+import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
+import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Calls of storage nodes and about them. Confined to the service's executor. */
+public final class NodeService {
+    private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
+
+    private static final int STORE_IDENTITY_BYTES = 16;
+
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final NodeTable nodes;
+    private final NodeOrders orders;
+    private final Garbage garbage;
+    private final Epochs epochs;
+    private final CapabilityKeys keys;
+    private final CapabilityIssuer issuer;
+    private final Healer healer;
+    private final LogMarks marks;
+    private final int heartbeatMs;
+
+    public NodeService(
+            MetadataLog log,
+            Executor executor,
+            Clock clock,
+            NodeTable nodes,
+            NodeOrders orders,
+            Garbage garbage,
+            Epochs epochs,
+            CapabilityKeys keys,
+            CapabilityIssuer issuer,
+            Healer healer,
+            LogMarks marks,
+            int heartbeatMs) {
+        this.log = log;
+        this.executor = executor;
+        this.clock = clock;
+        this.nodes = nodes;
+        this.orders = orders;
+        this.garbage = garbage;
+        this.epochs = epochs;
+        this.keys = keys;
+        this.issuer = issuer;
+        this.healer = healer;
+        this.marks = marks;
+        this.heartbeatMs = heartbeatMs;
+    }
+
+    /** Decodes a call about nodes on an event loop. The returned task runs on the executor. */
+    Runnable decoded(RpcRequest rpc) {
+        return switch (rpc.method()) {
+            case REGISTER_NODE -> {
+                var request = rpc.decode(RegisterNodeRequest.parser());
+                yield () -> register(rpc, request);
+            }
+            case HEARTBEAT -> {
+                var request = rpc.decode(HeartbeatRequest.parser());
+                yield () -> heartbeat(rpc, request);
+            }
+            case CHUNK_REPORT -> {
+                var request = rpc.decode(ChunkReportRequest.parser());
+                yield () -> chunkReport(rpc, request);
+            }
+            case REMOVE_NODE -> {
+                var request = rpc.decode(RemoveNodeRequest.parser());
+                yield () -> orders.remove(rpc, request);
+            }
+            case CHANGE_NODE -> {
+                var request = rpc.decode(ChangeNodeRequest.parser());
+                yield () -> orders.change(rpc, request);
+            }
+            default -> throw new RpcException(RpcStatus.REFUSED, "not about nodes");
+        };
+    }
+
+    private void register(RpcRequest rpc, RegisterNodeRequest request) {
+        if (request.getStoreIdentity().size() != STORE_IDENTITY_BYTES
+                || request.getName().isEmpty()
+                || request.getHost().isEmpty()
+                || request.getPort() <= 0) {
+            throw new RpcException(
+                    RpcStatus.REFUSED, "a node has a store identity, a name, a host and a port");
+        }
+        var answer = decide(rpc.peer(), request);
+        switch (answer) {
+            case NodeAdmission.Answer.Refused(String reason, boolean busy) -> {
+                limited.say(
+                        List.of(rpc.peer().commonName(), reason),
+                        "Storage node '%s' is refused: %s".formatted(request.getName(), reason));
+                rpc.reply(RegisterNodeReply.newBuilder().setRefused(reason).setBusy(busy).build());
+            }
+            case NodeAdmission.Answer.Admitted(NodeRow row) -> admit(rpc, request, row);
+        }
+    }
+
+    private NodeAdmission.Answer decide(RpcPeer peer, RegisterNodeRequest request) {
+        NodeId former = marks.onRegistration(request, peer.commonName());
+        var known = new ArrayList<>(nodes.known(peer, clock.nanoTime()));
+        if (former != null && request.getStartsCount() > 0) {
+            known.add(NodeAdmission.former(former, request));
+            known.sort(Comparator.comparing(each -> each.row().id()));
+        }
+        int last = Math.toIntExact(log.read(tables -> tables.counter(Counter.NODE)));
+        var answer = NodeAdmission.decide(known, peer.commonName(), request, epochs.draw(), last);
+        if (former != null && answer instanceof NodeAdmission.Answer.Admitted) {
+            marks.onReadmitted();
+        }
+        return answer;
+    }
+
+    /** The table changes first: the next registration depends on it. */
+    private void admit(RpcRequest rpc, RegisterNodeRequest request, NodeRow row) {
+        var before = nodes.node(row.id());
+        boolean lost = before != null && row.mute().before() != before.row().mute().before();
+        nodes.onRegistered(row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
+        watch(row.id(), rpc.peer());
+        CallAnswers.send(
+                rpc,
+                record(row)
+                        .thenCombineAsync(
+                                marks.markFor(row),
+                                (_, mark) -> {
+                                    log(row, lost);
+                                    return admission(row).toBuilder().setMark(mark).build();
+                                },
+                                executor));
+    }
+
+    /** A closed connection shows that the node's process has ended. */
+    private void watch(NodeId id, RpcPeer peer) {
+        if (nodes.onConnected(id, peer)) {
+            peer.onClose(() -> executor.execute(() -> nodes.onDisconnected(peer)));
+        }
+    }
+
+    private CompletableFuture<NodeRow> record(NodeRow row) {
+        return log.submitForced(new PutNodeCommand(row));
+    }
+
+    private static void log(NodeRow row, boolean lost) {
+        if (lost) {
+            LOG.warn(
+                    "The store of {} ('{}') is an older copy or damaged: each of its replicas"
+                            + " counts again when it is repaired",
+                    row.id(),
+                    row.name());
+        }
+        LOG.info(
+                "Storage node {} ('{}') is at {}, rack {}, machine {}",
+                row.id(),
+                row.name(),
+                Endpoints.of(row.host(), row.port()),
+                row.rack(),
+                row.machine());
+    }
+
+    private RegisterNodeReply admission(NodeRow row) {
+        long now = issuer.serverTimeMs();
+        return RegisterNodeReply.newBuilder()
+                .setNode(row.id().value())
+                .setMute(MutenessCodec.encode(row.mute()))
+                .setRegistration(row.registration())
+                .addAllKeys(keys.keysFor(row.id(), now))
+                .setServerTimeMs(now)
+                .setHeartbeatMs(heartbeatMs)
+                .build();
+    }
+
+    private void heartbeat(RpcRequest rpc, HeartbeatRequest request) {
+        NodeId id = new NodeId(request.getNode());
+        HeartbeatReply.Builder reply =
+                HeartbeatReply.newBuilder().setServerTimeMs(issuer.serverTimeMs());
+        NodeTable.Node known = registered(rpc, id);
+        if (known == null) {
+            rpc.reply(reply.setRegisterAgain(true).build());
+            return;
+        }
+        NodeRow row = known.row();
+        if (request.getStart() != row.lastStart()) {
+            String reason =
+                    "another process serves this store at %s"
+                            .formatted(Endpoints.of(row.host(), row.port()));
+            LOG.warn("{} ('{}') is told to stop: {}", id, row.name(), reason);
+            rpc.reply(reply.setRefused(reason).build());
+            return;
+        }
+        Set<ChunkId> unreadable =
+                request.getUnreadableList().stream()
+                        .map(ChunkId::new)
+                        .collect(Collectors.toUnmodifiableSet());
+        NodeReport report = report(request, unreadable);
+        known.clock().onMessage(request.getTimeMs(), issuer.serverTimeMs());
+        if (nodes.onHeartbeat(known, report, clock.nanoTime()) && !row.draining()) {
+            drainBadDisk(row, report.diskErrors());
+        }
+        unreadable.forEach(chunk -> healer.restore(id, chunk));
+        watch(id, rpc.peer());
+        if (request.getLogEnd() > row.logEnd()) {
+            var longer = known.row().withLogEnd(request.getLogEnd());
+            nodes.update(longer);
+            var _ = log.submit(new PutNodeCommand(longer));
+        }
+        if (request.getDamagedCount() > 0) {
+            limited.say(id, "%s has %d damaged chunks".formatted(id, request.getDamagedCount()));
+        }
+        garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
+        reply.addAllKeys(keys.keysFor(id, issuer.serverTimeMs()));
+        long revokedMs = log.read(tables -> tables.counter(Counter.REVOKED_MS));
+        if (revokedMs != request.getRevokedMs()) {
+            reply.setRevokedMs(revokedMs);
+            log.read(Tables::revocations).forEach(each -> reply.addRevocations(marks.signed(each)));
+        }
+        CallAnswers.send(
+                rpc,
+                garbage.dropsFor(id)
+                        .thenCombine(
+                                marks.markFor(row),
+                                (drops, mark) -> reply.addAllDrops(drops).setMark(mark).build()));
+    }
+
+    private static NodeReport report(HeartbeatRequest request, Set<ChunkId> unreadable) {
+        return new NodeReport(
+                request.getTotalBytes(),
+                request.getFreeBytes(),
+                request.getChunks(),
+                request.getTrafficBytes(),
+                request.getLastScrubMs(),
+                request.getDamagedSectors(),
+                request.getRepairedSectors(),
+                request.getDiskErrors(),
+                request.getDiskFailing(),
+                Latencies.of(request.getSyncs().getCountsList(), request.getSyncs().getSumNs()),
+                request.getCertificateUntilMs(),
+                unreadable);
+    }
+
+    private void drainBadDisk(NodeRow row, long errors) {
+        LOG.error(
+                "The disk of {} ('{}') has returned {} errors. Its chunks move to other nodes."
+                        + " Replace the disk",
+                row.id(),
+                row.name(),
+                errors);
+        NodeRow draining = row.drainedTo(0);
+        nodes.update(draining);
+        var _ = record(draining);
+    }
+
+    /** The node of this id, or null when the caller has to register first. */
+    private NodeTable.@Nullable Node registered(RpcRequest rpc, NodeId id) {
+        NodeTable.Node node = nodes.node(id);
+        if (node == null || !node.isRegistered() || node.row().gone()) {
+            return null;
+        }
+        if (!node.row().name().equals(rpc.peer().commonName())) {
+            throw new RpcException(
+                    RpcStatus.REFUSED, id + " is not " + rpc.peer().commonName() + "'s");
+        }
+        return node;
+    }
+
+    private void chunkReport(RpcRequest rpc, ChunkReportRequest request) {
+        NodeId id = new NodeId(request.getNode());
+        if (registered(rpc, id) == null) {
+            rpc.reply(ChunkReportReply.getDefaultInstance());
+            return;
+        }
+        CallAnswers.send(
+                rpc,
+                garbage.onReport(id, request.getChunksList())
+                        .thenApply(
+                                drops -> ChunkReportReply.newBuilder().addAllDrops(drops).build()));
+    }
+}

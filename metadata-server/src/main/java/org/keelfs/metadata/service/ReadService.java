@@ -1,0 +1,447 @@
+package org.keelfs.metadata.service;
+
+import com.google.protobuf.ByteString;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseNeed;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.lease.Neighbours;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.FileType;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.EntryRow;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.XattrRow;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.AttributesCodec;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
+import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
+import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
+import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
+import org.keelfs.wire.proto.MetadataProto.LookupReply;
+import org.keelfs.wire.proto.MetadataProto.LookupRequest;
+import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
+import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
+
+/**
+ * Reads the namespace, and grants the leases under which a mount may cache the result. The lease
+ * comes first and the read second: so the result is valid while the mount holds the lease. Confined
+ * to the service's executor.
+ */
+public final class ReadService {
+    /** A listing waits this long for the leases of its files. */
+    private static final long LISTING_NS = 1_000_000_000L;
+
+    private final MetadataLog log;
+    private final LeaseDriver leases;
+    private final Neighbours neighbours;
+
+    public ReadService(MetadataLog log, LeaseDriver leases, Neighbours neighbours) {
+        this.neighbours = neighbours;
+        this.log = log;
+        this.leases = leases;
+    }
+
+    /** An inode with everything that a holder of READ may cache. */
+    private record Shown(InodeRow row, List<XattrRow> xattrs) {
+        static Shown of(Tables tables, InodeRow row) {
+            return new Shown(row, NamespaceReads.xattrs(tables, row));
+        }
+    }
+
+    private LeaseDriver.Waiter waiter(RpcRequest rpc, Consumer<List<LeaseState>> next) {
+        return new LeaseDriver.CallWaiter() {
+            @Override
+            public void granted(long token, List<LeaseState> states) {
+                guarded(rpc, () -> next.accept(states));
+            }
+
+            @Override
+            public void refused() {
+                rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+            }
+
+            @Override
+            public RpcRequest call() {
+                return rpc;
+            }
+        };
+    }
+
+    private static void guarded(RpcRequest rpc, Runnable step) {
+        try {
+            step.run();
+        } catch (RuntimeException e) {
+            CallAnswers.fail(rpc, e);
+        }
+    }
+
+    private boolean exists(Session session, InodeId id) {
+        InodeRow row = log.read(tables -> tables.inode(id));
+        return row != null && row.volume() == session.volume();
+    }
+
+    // ---- LOOKUP ----
+
+    void lookup(RpcRequest rpc, Session session, LookupRequest request) {
+        leases.requireRoom();
+        InodeId parent = new InodeId(request.getParent());
+        if (!exists(session, parent)) {
+            rpc.reply(LookupReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            return;
+        }
+        leases.request(
+                session.id(),
+                List.of(LeaseNeed.read(parent)),
+                waiter(rpc, _ -> lookupUnderLease(rpc, session, request)));
+    }
+
+    private void lookupUnderLease(RpcRequest rpc, Session session, LookupRequest request) {
+        Shown found = found(rpc, session, request);
+        if (found == null) {
+            return;
+        }
+        neighbours.onShown(new InodeId(request.getParent()), entry(request));
+        InodeId id = found.row().id();
+        LeaseState lease = leases.tryGrant(session.id(), id, LeaseMode.READ);
+        if (lease != null) {
+            rpc.reply(lookupReply(session, request, found, lease));
+            return;
+        }
+        // Another mount writes the file. Wait for its lease, then look again: the name may refer to
+        // another inode by then.
+        leases.request(
+                session.id(),
+                List.of(LeaseNeed.read(id)),
+                waiter(rpc, states -> lookupAgain(rpc, session, request, states.getFirst())));
+    }
+
+    private void lookupAgain(
+            RpcRequest rpc, Session session, LookupRequest request, LeaseState lease) {
+        Shown found = found(rpc, session, request);
+        if (found == null) {
+            return;
+        }
+        if (found.row().id().equals(lease.inode())) {
+            rpc.reply(lookupReply(session, request, found, lease));
+        } else {
+            lookup(rpc, session, request);
+        }
+    }
+
+    /** The inode of the name. Null: the name has none, and the call is answered with the error. */
+    private @Nullable Shown found(RpcRequest rpc, Session session, LookupRequest request) {
+        try {
+            return log.read(tables -> find(tables, session, request));
+        } catch (FsException e) {
+            InodeId parent = new InodeId(request.getParent());
+            rpc.reply(
+                    LookupReply.newBuilder()
+                            .setErrno(e.errno().number())
+                            .setParentLease(Wire.encode(leases.held(session.id(), parent)))
+                            .build());
+            return null;
+        }
+    }
+
+    private @Nullable EntryRow entry(LookupRequest request) {
+        Name name = Name.of(request.getName().toByteArray());
+        return log.read(tables -> tables.entry(new InodeId(request.getParent()), name));
+    }
+
+    private static Shown find(Tables tables, Session session, LookupRequest request) {
+        return Shown.of(
+                tables,
+                NamespaceReads.lookup(
+                        tables,
+                        session.volume(),
+                        new InodeId(request.getParent()),
+                        Name.of(request.getName().toByteArray()),
+                        AttributesCodec.decode(request.getCaller())));
+    }
+
+    private LookupReply lookupReply(
+            Session session, LookupRequest request, Shown found, LeaseState lease) {
+        EntryRow entry = entry(request);
+        return LookupReply.newBuilder()
+                .setPosition(entry == null ? 0 : entry.position())
+                .setInode(AttributesCodec.encode(found.row().attributes()))
+                .setLease(grant(lease, found.row()))
+                .setParentLease(
+                        Wire.encode(leases.held(session.id(), new InodeId(request.getParent()))))
+                .addAllXattrs(Wire.encode(found.xattrs()))
+                .setXattrsComplete(true)
+                .setSymlinkTarget(ByteString.copyFrom(found.row().target()))
+                .build();
+    }
+
+    // ---- GET_INODE, ACQUIRE_LEASE ----
+
+    void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
+        leases.requireRoom();
+        InodeId id = new InodeId(request.getInode());
+        if (!exists(session, id)) {
+            rpc.reply(GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            return;
+        }
+        leases.request(
+                session.id(),
+                List.of(LeaseNeed.read(id)),
+                waiter(rpc, states -> rpc.reply(inodeReply(session, states.getFirst()))));
+    }
+
+    private GetInodeReply inodeReply(Session session, LeaseState lease) {
+        Shown shown = readUnderLease(session, lease);
+        if (shown == null) {
+            return GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
+        }
+        return GetInodeReply.newBuilder()
+                .setInode(AttributesCodec.encode(shown.row().attributes()))
+                .setLease(grant(lease, shown.row()))
+                .addAllXattrs(Wire.encode(shown.xattrs()))
+                .setXattrsComplete(true)
+                .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
+                .build();
+    }
+
+    /**
+     * The inode, or null when it was removed during the wait for its lease. The lease is then
+     * dropped.
+     */
+    private @Nullable Shown readUnderLease(Session session, LeaseState lease) {
+        Shown shown =
+                log.read(
+                        tables -> {
+                            InodeRow row = tables.inode(lease.inode());
+                            return row == null ? null : Shown.of(tables, row);
+                        });
+        if (shown == null) {
+            dropIfGone(session, lease);
+        }
+        return shown;
+    }
+
+    void acquire(RpcRequest rpc, Session session, AcquireLeaseRequest request) {
+        leases.requireRoom();
+        InodeId id = new InodeId(request.getInode());
+        if (!exists(session, id)) {
+            rpc.reply(staleLease());
+            return;
+        }
+        LeaseMode mode = Wire.decode(request.getMode());
+        if (mode == LeaseMode.NONE) {
+            rpc.reply(acquireReply(session, leases.held(session.id(), id)));
+        } else if (request.getReclaim()) {
+            LeaseState state = leases.reclaim(session.id(), id, mode);
+            rpc.reply(state == null ? staleLease() : acquireReply(session, state));
+        } else {
+            leases.request(
+                    session.id(),
+                    List.of(mode == LeaseMode.WRITE ? LeaseNeed.write(id) : LeaseNeed.read(id)),
+                    waiter(rpc, states -> rpc.reply(acquireReply(session, states.getFirst()))));
+        }
+    }
+
+    private static AcquireLeaseReply staleLease() {
+        return AcquireLeaseReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
+    }
+
+    private AcquireLeaseReply acquireReply(Session session, LeaseState lease) {
+        Shown shown = readUnderLease(session, lease);
+        if (shown == null) {
+            return staleLease();
+        }
+        return AcquireLeaseReply.newBuilder()
+                .setLease(grant(lease, shown.row()))
+                .setInode(AttributesCodec.encode(shown.row().attributes()))
+                .addAllXattrs(Wire.encode(shown.xattrs()))
+                .setXattrsComplete(true)
+                .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
+                .build();
+    }
+
+    private LeaseGrant grant(LeaseState lease, InodeRow row) {
+        return Wire.encode(lease, row.trimBound()).toBuilder()
+                .setContended(leases.isContended(lease.inode()))
+                .setCertainSince(leases.certainSince())
+                .build();
+    }
+
+    // ---- READ_DIRECTORY ----
+
+    void readDirectory(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
+        leases.requireRoom();
+        InodeId id = new InodeId(request.getInode());
+        if (!exists(session, id)) {
+            rpc.reply(ReadDirectoryReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            return;
+        }
+        leases.request(
+                session.id(),
+                List.of(LeaseNeed.read(id)),
+                waiter(
+                        rpc,
+                        states -> {
+                            boolean wanted = request.getRecall() || leases.isWalking(session.id());
+                            if (request.getAttributes() && wanted) {
+                                pageWithLeases(rpc, session, request);
+                            } else {
+                                rpc.reply(page(session, request, states.getFirst()));
+                            }
+                        }));
+    }
+
+    /** Waits for the leases of all entries. One by one they would cost a round trip each. */
+    private void pageWithLeases(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
+        InodeId directory = new InodeId(request.getInode());
+        List<LeaseNeed> needs =
+                log
+                        .read(
+                                tables ->
+                                        tables.entriesAfter(
+                                                directory,
+                                                request.getAfterPosition(),
+                                                count(request)))
+                        .stream()
+                        .map(entry -> need(request, entry))
+                        .distinct()
+                        .toList();
+        leases.request(session.id(), needs, new Listing(rpc, session, request));
+    }
+
+    private static LeaseNeed need(ReadDirectoryRequest request, EntryRow entry) {
+        boolean write = request.getWrite() && entry.type() != FileType.DIRECTORY;
+        return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
+    }
+
+    /** Waits for the leases of a page. One busy file must not hold up all the others. */
+    private final class Listing implements LeaseDriver.CallWaiter {
+        private final RpcRequest rpc;
+        private final Session session;
+        private final ReadDirectoryRequest request;
+
+        /** End of the wait; 0: not known yet. */
+        private long untilNs;
+
+        Listing(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
+            this.rpc = rpc;
+            this.session = session;
+            this.request = request;
+        }
+
+        @Override
+        public void granted(long token, List<LeaseState> states) {
+            states.forEach(state -> dropIfGone(session, state));
+            answer();
+        }
+
+        private void answer() {
+            LeaseState lease = leases.held(session.id(), new InodeId(request.getInode()));
+            guarded(rpc, () -> rpc.reply(page(session, request, lease)));
+        }
+
+        @Override
+        public void refused() {
+            rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+        }
+
+        @Override
+        public RpcRequest call() {
+            return rpc;
+        }
+
+        @Override
+        public boolean isOver(long nowNs) {
+            untilNs = untilNs == 0 ? nowNs + LISTING_NS : untilNs;
+            return nowNs - untilNs >= 0 || LeaseDriver.CallWaiter.super.isOver(nowNs);
+        }
+
+        @Override
+        public void expired() {
+            answer();
+        }
+    }
+
+    private void dropIfGone(Session session, LeaseState lease) {
+        if (!exists(session, lease.inode())) {
+            leases.drop(session.id(), lease.inode());
+        }
+    }
+
+    private static int count(ReadDirectoryRequest request) {
+        int limit = request.getLimit();
+        return limit <= 0 ? MessageLimits.ENTRIES_MAX : Math.min(limit, MessageLimits.ENTRIES_MAX);
+    }
+
+    private ReadDirectoryReply page(
+            Session session, ReadDirectoryRequest request, LeaseState lease) {
+        int count = count(request);
+        // Without the directory's lease a file may be so new that its maker has no grant yet.
+        boolean attributes = request.getAttributes() && lease.mode() != LeaseMode.NONE;
+        try {
+            return log.read(
+                    tables -> {
+                        InodeRow row =
+                                NamespaceReads.directory(tables, session.volume(), lease.inode());
+                        List<EntryRow> entries =
+                                tables.entriesAfter(
+                                        lease.inode(), request.getAfterPosition(), count);
+                        var reply =
+                                ReadDirectoryReply.newBuilder()
+                                        .setLease(grant(lease, row))
+                                        .setParent(row.parent().value())
+                                        .setNextPosition(row.nextPosition());
+                        int bytes = 0;
+                        int taken = 0;
+                        for (EntryRow entry : entries) {
+                            neighbours.onShown(lease.inode(), entry);
+                            DirectoryEntry shown = entry(tables, session, entry, attributes);
+                            reply.addEntries(shown);
+                            taken++;
+                            bytes += shown.getSerializedSize();
+                            if (bytes >= MessageLimits.ENTRIES_BYTES) {
+                                break;
+                            }
+                        }
+                        boolean all = taken == entries.size() && entries.size() < count;
+                        return reply.setEnd(all).build();
+                    });
+        } catch (FsException e) {
+            return ReadDirectoryReply.newBuilder().setErrno(e.errno().number()).build();
+        }
+    }
+
+    private DirectoryEntry entry(
+            Tables tables, Session session, EntryRow entry, boolean withAttributes) {
+        DirectoryEntry.Builder shown =
+                DirectoryEntry.newBuilder()
+                        .setName(ByteString.copyFrom(entry.name().bytes()))
+                        .setInode(entry.inode().value())
+                        .setType(entry.type().modeBits())
+                        .setPosition(entry.position());
+        InodeRow row = withAttributes ? tables.inode(entry.inode()) : null;
+        LeaseState lease =
+                row == null ? null : leases.tryGrant(session.id(), entry.inode(), LeaseMode.READ);
+        if (row != null && lease != null) {
+            shown.setAttributes(AttributesCodec.encode(row.attributes()))
+                    .setLease(grant(lease, row))
+                    .addAllXattrs(Wire.encode(NamespaceReads.xattrs(tables, row)))
+                    .setXattrsComplete(true)
+                    .setSymlinkTarget(ByteString.copyFrom(row.target()));
+        }
+        return shown.build();
+    }
+}

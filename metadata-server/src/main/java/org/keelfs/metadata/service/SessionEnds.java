@@ -1,0 +1,163 @@
+package org.keelfs.metadata.service;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.metadata.command.EndSessionCommand;
+import org.keelfs.metadata.gc.RemovalDriver;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.lock.LockDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.UnreportedWrites;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.Leasable;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Evicted;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.RecallRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Ends sessions, and sends them the recalls of the leases. Confined to the service's executor. */
+public final class SessionEnds implements LeaseDriver.Port {
+    private static final Logger LOG = LoggerFactory.getLogger(SessionEnds.class);
+
+    private final ThrottledLog limited =
+            new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::warn);
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Sessions sessions;
+    private final LockDriver locks;
+    private final RemovalDriver removals;
+    private final UnreportedWrites unreported;
+    private final Map<SessionId, CompletableFuture<Void>> ending = new HashMap<>();
+
+    /* Sessions whose process has ended; another process has the lock of the mount now. No process
+     * is left that could send a late write, so their chunks need no fence. Otherwise removing the
+     * files of a killed mount would cost a round of promises for each chunk.
+     */
+    private final Set<SessionId> replaced = new HashSet<>();
+    private boolean anyEvicted;
+
+    public SessionEnds(
+            MetadataLog log,
+            Executor executor,
+            Sessions sessions,
+            LockDriver locks,
+            RemovalDriver removals,
+            UnreportedWrites unreported) {
+        this.unreported = unreported;
+        this.log = log;
+        this.executor = executor;
+        this.sessions = sessions;
+        this.locks = locks;
+        this.removals = removals;
+        this.anyEvicted = log.read(Evicted::isAny);
+    }
+
+    /** This connection has ended. Its mounts may be dead. */
+    void onClosed(RpcPeer peer) {
+        sessions.detach(peer).forEach(unreported::onSilent);
+    }
+
+    /** Whether a session was ever evicted that may still write. */
+    boolean isAnyEvicted() {
+        return anyEvicted;
+    }
+
+    /**
+     * The mount of this session has started again, and the caller evicts the session. The returned
+     * future completes when the end of the session is recorded.
+     *
+     * @param open whether the session was open until now. The process of a session that is already
+     *     ending may still live.
+     */
+    CompletableFuture<Void> onReplaced(SessionId id, boolean open) {
+        if (open) {
+            replaced.add(id);
+        }
+        return ending.computeIfAbsent(id, _ -> new CompletableFuture<>());
+    }
+
+    /**
+     * The end of the session is recorded.
+     *
+     * @param freeLeases gives its leases to others
+     */
+    void onEnded(SessionId id, Runnable freeLeases) {
+        sessions.remove(id);
+        removals.onSessionEnded(id);
+        freeLeases.run();
+        locks.sessionEnded(id);
+    }
+
+    // ---- calls of the leases ----
+
+    @Override
+    public void recall(SessionId holder, List<LeaseDriver.Recalled> recalls) {
+        Session session = sessions.find(holder);
+        RpcPeer peer = session == null ? null : session.peer();
+        if (peer == null) {
+            return; // The recall is sent again when the mount connects.
+        }
+        for (int from = 0; from < recalls.size(); from += MessageLimits.RECALLS_MAX) {
+            RecallRequest.Builder request = RecallRequest.newBuilder().setSession(holder.value());
+            int end = Math.min(recalls.size(), from + MessageLimits.RECALLS_MAX);
+            for (LeaseDriver.Recalled recalled : recalls.subList(from, end)) {
+                if (recalled.object() instanceof Leasable.Locks) {
+                    locks.recall(holder, recalled.object(), recalled.generation(), recalled.keep());
+                    continue;
+                }
+                request.addRecalls(
+                        Recall.newBuilder()
+                                .setInode(recalled.object().inode().value())
+                                .setGeneration(recalled.generation())
+                                .setKeep(Wire.encode(recalled.keep())));
+            }
+            // The return of the lease is the answer. Without it the lease table repeats the recall.
+            if (request.getRecallsCount() > 0) {
+                peer.tell(RpcMethod.RECALL, request.build());
+            }
+        }
+    }
+
+    @Override
+    public void evict(SessionId id, String why, Runnable done) {
+        Session session = sessions.find(id);
+        limited.say(
+                session == null ? id : session.subject(), "Session " + id + " is evicted: " + why);
+        if (session != null && session.peer() != null) {
+            unreported.onSilent(id);
+        }
+        boolean dead = replaced.remove(id);
+        anyEvicted |= !dead;
+        var _ =
+                log.submitForced(new EndSessionCommand(id, !dead))
+                        .whenCompleteAsync(
+                                (_, failure) -> {
+                                    if (failure != null) {
+                                        LOG.error(
+                                                "The end of session {} is not recorded",
+                                                id,
+                                                failure);
+                                        return;
+                                    }
+                                    onEnded(id, done);
+                                    CompletableFuture<Void> waiting = ending.remove(id);
+                                    if (waiting != null) {
+                                        waiting.complete(null);
+                                    }
+                                },
+                                executor);
+    }
+}

@@ -1,0 +1,355 @@
+package org.keelfs.metadata.service;
+
+import com.google.protobuf.ByteString;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseReturn;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.command.EndSessionCommand;
+import org.keelfs.metadata.command.OpenSessionCommand;
+import org.keelfs.metadata.layout.CapabilityIssuer;
+import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.MissedWrite;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.RecallRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewReply;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Answers the calls that open, renew and close sessions. Confined to the service's executor. */
+public final class SessionService {
+    private static final Logger LOG = LoggerFactory.getLogger(SessionService.class);
+
+    /**
+     * Time for a mount to answer that it is alive. When its process has ended, the closed
+     * connection says so at once.
+     */
+    private static final long ALIVE_TIMEOUT_MS = 3_000;
+
+    /**
+     * A client may open and close sessions all the time. The log gets one line each 5 s for a
+     * certificate.
+     */
+    private final ThrottledLog limited =
+            new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::info);
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Sessions sessions;
+    private final Times times;
+    private final SessionEnds ends;
+    private final LeaseDriver leases;
+    private final Layouts layouts;
+    private final NodeTable nodes;
+    private final CapabilityIssuer issuer;
+    private final ServerDisk disk;
+    private final long incarnation;
+
+    /** What a mount learns about its session, in milliseconds. */
+    public record Times(int leaseTermMs, int renewMs) {}
+
+    public SessionService(
+            MetadataLog log,
+            Executor executor,
+            Sessions sessions,
+            Times times,
+            SessionEnds ends,
+            LeaseDriver leases,
+            Layouts layouts,
+            NodeTable nodes,
+            CapabilityIssuer issuer,
+            ServerDisk disk,
+            long incarnation) {
+        this.log = log;
+        this.executor = executor;
+        this.sessions = sessions;
+        this.times = times;
+        this.ends = ends;
+        this.leases = leases;
+        this.layouts = layouts;
+        this.nodes = nodes;
+        this.issuer = issuer;
+        this.disk = disk;
+        this.incarnation = incarnation;
+    }
+
+    void open(RpcRequest rpc, OpenSessionRequest request) {
+        VolumeRow volume =
+                log.read(
+                        tables ->
+                                tables.volumes().stream()
+                                        .filter(row -> row.name().equals(request.getVolume()))
+                                        .findFirst()
+                                        .orElse(null));
+        if (volume == null || !rpc.peer().identity().mayUse(volume.name())) {
+            rpc.reply(
+                    OpenSessionReply.newBuilder()
+                            .setErrno(org.keelfs.base.Errno.ENOENT.number())
+                            .setMessage("there is no volume '" + request.getVolume() + "'")
+                            .build());
+            return;
+        }
+        List<Session> before =
+                request.getReplacesPredecessor()
+                        ? sessions.ofMount(request.getMountId().toByteArray())
+                        : List.of();
+        Set<Session> alive = new HashSet<>();
+        List<CompletableFuture<Void>> asked =
+                before.stream().map(old -> askIfAlive(old, rpc.peer(), alive)).toList();
+        var _ =
+                CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
+                        .thenRunAsync(
+                                () -> {
+                                    if (alive.isEmpty()) {
+                                        replace(rpc, request, before);
+                                    } else {
+                                        refuseCopy(rpc, alive.iterator().next());
+                                    }
+                                },
+                                executor);
+    }
+
+    /**
+     * Asks whether another process still uses this session. The caller has the lock of the mount,
+     * so a process that still answers means that the caller's state directory is a copy.
+     */
+    private CompletableFuture<Void> askIfAlive(Session old, RpcPeer caller, Set<Session> alive) {
+        RpcPeer peer = old.peer();
+        if (peer == null || sessions.isAttached(old, caller) || !leases.isOpen(old.id())) {
+            return CompletableFuture.completedFuture(null);
+        }
+        // The request recalls nothing. Any answer shows a live process.
+        var question = RecallRequest.newBuilder().setSession(old.id().value()).build();
+        return peer.call(RpcMethod.RECALL, question, ALIVE_TIMEOUT_MS)
+                .handleAsync(
+                        (reply, _) -> {
+                            if (reply != null) {
+                                reply.release();
+                                alive.add(old);
+                            }
+                            return null;
+                        },
+                        executor);
+    }
+
+    private static void refuseCopy(RpcRequest rpc, Session living) {
+        RpcPeer peer = living.peer();
+        String message =
+                "session %s%s has the same mount identity and is alive: one machine or state directory is a copy of the other"
+                        .formatted(living.id(), peer == null ? "" : " at " + peer.address());
+        LOG.warn("The mount at {} gets another identity: {}", rpc.peer().address(), message);
+        rpc.reply(
+                OpenSessionReply.newBuilder()
+                        .setErrno(org.keelfs.base.Errno.EEXIST.number())
+                        .setMessage(message)
+                        .build());
+    }
+
+    private void replace(RpcRequest rpc, OpenSessionRequest request, List<Session> before) {
+        List<CompletableFuture<Void>> gone = new ArrayList<>();
+        for (Session old : before) {
+            if (sessions.find(old.id()) == null) {
+                continue; // The session ended meanwhile.
+            }
+            gone.add(ends.onReplaced(old.id(), leases.isOpen(old.id())));
+            leases.evictNow(old.id(), "its mount has started again");
+        }
+        var _ =
+                CompletableFuture.allOf(gone.toArray(CompletableFuture<?>[]::new))
+                        .thenComposeAsync(_ -> record(rpc, request), executor)
+                        .whenCompleteAsync(
+                                (opened, failure) -> {
+                                    if (failure == null) {
+                                        onOpened(rpc, opened);
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(
+                                                OpenSessionReply.newBuilder()
+                                                        .setErrno(e.errno().number())
+                                                        .setMessage(String.valueOf(e.getMessage()))
+                                                        .build());
+                                    } else {
+                                        CallAnswers.fail(rpc, failure);
+                                    }
+                                },
+                                executor);
+    }
+
+    private CompletableFuture<OpenSessionCommand.NewSession> record(
+            RpcRequest rpc, OpenSessionRequest request) {
+        ByteString subject = rpc.peer().subject();
+        if (!sessions.reserve(subject)) {
+            throw new FsException(
+                    org.keelfs.base.Errno.EBUSY,
+                    rpc.peer().commonName()
+                            + " has too many sessions; those of dead mounts end after some minutes");
+        }
+        var command =
+                new OpenSessionCommand(
+                        request.getVolume(),
+                        request.getMountId().toByteArray(),
+                        subject.toByteArray());
+        return log.submitForced(command)
+                .whenCompleteAsync(
+                        (_, failure) -> {
+                            if (failure != null) {
+                                sessions.release(subject);
+                            }
+                        },
+                        executor);
+    }
+
+    private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
+        SessionId id = opened.session().id();
+        leases.open(id);
+        Session session = sessions.add(opened.session());
+        sessions.release(session.subject());
+        attach(session, rpc.peer());
+        String more = limited.admit(List.of("opened", rpc.peer().subject()));
+        if (more != null) {
+            LOG.info(
+                    "Session {} of '{}' at {} mounts '{}'{}",
+                    id,
+                    rpc.peer().commonName(),
+                    rpc.peer().address(),
+                    opened.volume().name(),
+                    more);
+        }
+        rpc.reply(
+                OpenSessionReply.newBuilder()
+                        .setSession(id.value())
+                        .setLeaseTermMs(times.leaseTermMs())
+                        .setDiskFull(disk.isFull())
+                        .setRenewMs(times.renewMs())
+                        .setServerTimeMs(issuer.serverTimeMs())
+                        .setVolume(Wire.encode(opened.volume()))
+                        .setServerIncarnation(incarnation)
+                        .setInodePool(Wire.encode(opened.session().pool()))
+                        .build());
+    }
+
+    /** Sets the connection of this session. Recalls go back over it. */
+    void attach(Session session, RpcPeer peer) {
+        if (sessions.isAttached(session, peer)) {
+            return;
+        }
+        if (sessions.attach(session, peer)) {
+            leases.reconnected(session.id());
+        }
+        // One action for a connection: one for each session would outlive the sessions.
+        if (sessions.watch(peer)) {
+            peer.onClose(() -> executor.execute(() -> ends.onClosed(peer)));
+        }
+    }
+
+    void renew(RpcRequest rpc, Session session, RenewRequest request) {
+        if (request.hasReport()) {
+            noteMissedWrites(request.getReport());
+            session.activity()
+                    .onReport(request.getReport(), System.nanoTime(), issuer.serverTimeMs());
+        }
+        boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
+        if (!leases.renew(session.id(), request.getProgress(), reclaimed)) {
+            rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+            return;
+        }
+        rpc.reply(
+                RenewReply.newBuilder()
+                        .setServerTimeMs(issuer.serverTimeMs())
+                        .setForcedPosition(log.forcedPosition())
+                        .setDiskFull(disk.isFull())
+                        .setServerIncarnation(incarnation)
+                        .build());
+    }
+
+    private void noteMissedWrites(MountReport report) {
+        long nowNs = System.nanoTime();
+        for (MissedWrite missed : report.getMissedList()) {
+            nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
+        }
+    }
+
+    void close(RpcRequest rpc, CloseSessionRequest request) {
+        noteMissedWrites(request.getReport());
+        SessionId id = new SessionId(request.getSession());
+        CallAnswers.send(
+                rpc,
+                log.submit(new EndSessionCommand(id, false))
+                        .thenApplyAsync(
+                                _ -> {
+                                    ends.onEnded(id, () -> leases.close(id));
+                                    limited.say(
+                                            List.of("closed", rpc.peer().subject()),
+                                            "Session " + id + " has closed");
+                                    return CloseSessionReply.getDefaultInstance();
+                                },
+                                executor));
+    }
+
+    void returnLeases(RpcRequest rpc, Session session, ReturnLeasesRequest request) {
+        recordWritten(session, request.getReturnsList());
+        var reply = ReturnLeasesReply.newBuilder();
+        for (ReturnLeaseRequest one : request.getReturnsList()) {
+            reply.addReturns(takeBack(session, one));
+        }
+        rpc.reply(reply.build());
+    }
+
+    void returnLease(RpcRequest rpc, Session session, ReturnLeaseRequest request) {
+        recordWritten(session, List.of(request));
+        rpc.reply(takeBack(session, request));
+    }
+
+    private void recordWritten(Session session, List<ReturnLeaseRequest> returns) {
+        layouts.onWritten(
+                session.id(), returns.stream().filter(one -> isWriter(session, one)).toList());
+    }
+
+    private boolean isWriter(Session session, ReturnLeaseRequest request) {
+        LeaseState held = leases.held(session.id(), new InodeId(request.getInode()));
+        return held.mode() == LeaseMode.WRITE && held.generation() == request.getGeneration();
+    }
+
+    private ReturnLeaseReply takeBack(Session session, ReturnLeaseRequest request) {
+        InodeId inode = new InodeId(request.getInode());
+
+        var how =
+                new LeaseReturn(
+                        request.getGeneration(),
+                        Wire.decode(request.getKeep()),
+                        request.getInDoubt());
+        LeaseState left = leases.giveBack(session.id(), inode, how);
+        return ReturnLeaseReply.newBuilder().setLease(Wire.encode(left)).build();
+    }
+}

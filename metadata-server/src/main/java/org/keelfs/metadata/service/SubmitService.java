@@ -1,0 +1,473 @@
+package org.keelfs.metadata.service;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.Fences;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseNeed;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.command.SubmitCommand;
+import org.keelfs.metadata.gc.Fencer;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.CommandQueue;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.InodePool;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.NamespaceCommand;
+import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.Tables;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
+import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Applies batches of namespace commands. The service recalls the leases of other mounts on what the
+ * batch changes, fences chunks that an evicted session could still reach, submits the batch as one
+ * log record, and answers. Confined to the service's executor.
+ */
+public final class SubmitService {
+    private static final Logger LOG = LoggerFactory.getLogger(SubmitService.class);
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final LeaseDriver leases;
+    private final Fences fences;
+    private final Fencer fencer;
+    private final SessionEnds ends;
+    private final long incarnation;
+    private final Map<Key, Batch> running = new HashMap<>();
+    private long commandCount;
+
+    public SubmitService(
+            MetadataLog log,
+            Executor executor,
+            LeaseDriver leases,
+            Epochs epochs,
+            Fencer fencer,
+            SessionEnds ends,
+            long incarnation) {
+        this.log = log;
+        this.executor = executor;
+        this.leases = leases;
+        this.fences = new Fences(epochs);
+        this.fencer = fencer;
+        this.ends = ends;
+        this.incarnation = incarnation;
+    }
+
+    private record Key(SessionId session, long firstSequence) {}
+
+    /** A batch in progress. A retry replaces the call that it repeats. */
+    private static final class Batch {
+        final Key key;
+        final Session session;
+        final SubmitRequest request;
+        final List<IssuedCommand> commands;
+        RpcRequest rpc;
+        Set<LeaseNeed> needs = Set.of();
+
+        /** Of the lease driver, while the batch keeps its inodes from others; else 0. */
+        long token;
+
+        Batch(Key key, Session session, SubmitRequest request, RpcRequest rpc) {
+            this.key = key;
+            this.session = session;
+            this.request = request;
+            this.rpc = rpc;
+            this.commands = new ArrayList<>(request.getCommandsCount());
+            for (Command command : request.getCommandsList()) {
+                commands.add(CommandCodec.decode(command));
+            }
+        }
+    }
+
+    /** Commands applied since the start. */
+    public long commandCount() {
+        return commandCount;
+    }
+
+    void submit(RpcRequest rpc, Session session, SubmitRequest request) {
+        if (request.getServerIncarnation() != incarnation) {
+            rpc.fail(
+                    RpcStatus.BUSY,
+                    "the metadata server has restarted: first repeat the commands that it may have lost");
+            return;
+        }
+        // An empty batch would share its sequence number with the next batch.
+        if (request.getCommandsCount() == 0
+                || request.getCommandsCount() > CommandQueue.BATCH_COMMANDS_MAX
+                || request.getFirstSequence() < 1) {
+            rpc.fail(RpcStatus.REFUSED, "bad batch");
+            return;
+        }
+        Key key = new Key(session.id(), request.getFirstSequence());
+        Batch earlier = running.get(key);
+        if (earlier != null) {
+            if (!earlier.request.getCommandsList().equals(request.getCommandsList())) {
+                rpc.fail(RpcStatus.REFUSED, "another batch has this sequence number");
+                return;
+            }
+            RpcRequest before = earlier.rpc;
+            earlier.rpc = rpc;
+            before.fail(RpcStatus.CANCELLED, "sent again");
+            return;
+        }
+        if (request.getCommandsList().stream().anyMatch(c -> c.getCreate().getOpen())) {
+            leases.requireRoom();
+        }
+        Batch batch = new Batch(key, session, request, rpc);
+        running.put(key, batch);
+        guarded(batch, () -> clear(batch));
+    }
+
+    /**
+     * Runs a step of a batch. After an exception the batch must keep no inode from other sessions.
+     * The exception must not reach the call that happened to start the step either.
+     */
+    private void guarded(Batch batch, Runnable step) {
+        try {
+            step.run();
+        } catch (RuntimeException e) {
+            end(batch);
+            CallAnswers.fail(batch.rpc, e);
+            release(batch, log.appliedPosition());
+        }
+    }
+
+    /**
+     * Lets other sessions have the inodes of the batch.
+     *
+     * @param position that the log has to force before; 0: none
+     */
+    private void release(Batch batch, long position) {
+        long token = batch.token;
+        batch.token = 0;
+        if (token != 0) {
+            leases.logged(token, position);
+        }
+    }
+
+    /** Step 1: no other mount may cache what is about to change. */
+    private void clear(Batch batch) {
+        long position = log.appliedPosition();
+        batch.needs = log.read(tables -> needs(tables, batch));
+        leases.request(
+                batch.session.id(),
+                List.copyOf(batch.needs),
+                batch.request.getSentAgain(),
+                new LeaseDriver.CallWaiter() {
+                    @Override
+                    public void granted(long token, List<LeaseState> states) {
+                        batch.token = token;
+                        guarded(batch, () -> onClear(batch, position));
+                    }
+
+                    @Override
+                    public void refused() {
+                        end(batch);
+                        batch.rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+                    }
+
+                    @Override
+                    public RpcRequest call() {
+                        return batch.rpc;
+                    }
+
+                    @Override
+                    public void expired() {
+                        end(batch);
+                        LeaseDriver.CallWaiter.super.expired();
+                    }
+                });
+    }
+
+    private Set<LeaseNeed> needs(Tables tables, Batch batch) {
+        Map<InodeId, LeaseNeed> needs = new LinkedHashMap<>();
+        SessionRow session = tables.session(batch.session.id());
+        long lastAnswered = session == null ? 0 : session.answeredSequence();
+        long sequence = batch.key.firstSequence();
+        for (IssuedCommand issued : batch.commands) {
+            if (sequence > lastAnswered || tables.reply(batch.session.id(), sequence) == null) {
+                NamespaceCommand<?> command = issued.command();
+                command.forEachTouched(
+                        tables,
+                        inode -> {
+                            if (command.isUnseen()) {
+                                needs.putIfAbsent(inode, LeaseNeed.unseen(inode));
+                            } else {
+                                needs.put(inode, LeaseNeed.clear(inode));
+                            }
+                        });
+            }
+            sequence++;
+        }
+        needs.keySet().removeIf(inode -> isOfOtherVolume(tables, batch, inode));
+        return new LinkedHashSet<>(needs.values());
+    }
+
+    /** Inodes of other volumes are left out: the command refuses them, and changes nothing. */
+    private boolean isOfOtherVolume(Tables tables, Batch batch, InodeId inode) {
+        // A session has leases only in its own volume.
+        return leases.held(batch.session.id(), inode).mode() == LeaseMode.NONE
+                && NamespaceReads.isOfOtherVolume(tables, batch.session.volume(), inode);
+    }
+
+    /**
+     * @param position of the log when the needs were read
+     */
+    private void onClear(Batch batch, long position) {
+        if (position != log.appliedPosition()
+                && !batch.needs.containsAll(log.read(tables -> needs(tables, batch)))) {
+            // During the wait other commands changed the names: they refer to other inodes now.
+            release(batch, 0);
+            clear(batch);
+            return;
+        }
+        List<ChunkChange> exposed =
+                ends.isAnyEvicted() ? log.read(tables -> exposedChunks(tables, batch)) : List.of();
+        if (exposed.isEmpty()) {
+            apply(batch);
+        } else {
+            fence(batch, exposed);
+        }
+    }
+
+    /**
+     * Step 2: find the chunks that a living file would lose although an evicted session could still
+     * write them (rule R11).
+     *
+     * <p>Not those of a file that loses its last name: no program can open that file again. The
+     * garbage collector fences them before any node drops them.
+     */
+    private List<ChunkChange> exposedChunks(Tables tables, Batch batch) {
+        Set<InodeId> losing = new LinkedHashSet<>();
+        for (int i = 0; i < batch.commands.size(); i++) {
+            Command command = batch.request.getCommands(i);
+            var set = command.getSetAttributes();
+            if (command.hasClone() || (set.hasSize() && !set.getDecided())) {
+                batch.commands.get(i).command().forEachTouched(tables, losing::add);
+            }
+        }
+        List<ChunkChange> exposed = new ArrayList<>();
+        for (InodeId id : losing) {
+            InodeRow row = tables.inode(id);
+            if (row != null
+                    && row.volume() == batch.session.volume()
+                    && row.attributes().isRegular()) {
+                exposed.addAll(fences.beforeChange(tables, id));
+            }
+        }
+        return exposed;
+    }
+
+    private void fence(Batch batch, List<ChunkChange> exposed) {
+        var _ =
+                log.submitForced(new ChunkCommand(exposed))
+                        .thenComposeAsync(fencer::fence, executor)
+                        .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
+                        .whenCompleteAsync(
+                                (_, failure) -> {
+                                    if (failure == null) {
+                                        guarded(batch, () -> apply(batch));
+                                        return;
+                                    }
+                                    LOG.warn(
+                                            "Cannot fence chunks that an evicted mount may still write: {}",
+                                            Futures.cause(failure).getMessage());
+                                    release(batch, 0);
+                                    end(batch);
+                                    batch.rpc.fail(
+                                            RpcStatus.BUSY,
+                                            "no majority of storage nodes for a fence");
+                                },
+                                executor);
+    }
+
+    /** Step 3: write one log record. */
+    private void apply(Batch batch) {
+        boolean force =
+                cutsChunk(batch)
+                        || onlyPins(batch)
+                        || leases.isChangedByOthers(batch.session.id(), batch.needs);
+        long lastInode = lastInode();
+        var command =
+                new SubmitCommand(
+                        batch.session.id(),
+                        batch.key.firstSequence(),
+                        batch.commands,
+                        batch.request.getAcknowledgedSequence());
+        var _ =
+                command.submitTo(log)
+                        .thenComposeAsync(
+                                done -> forced(batch, done, force || lastInode != lastInode()),
+                                executor)
+                        .whenCompleteAsync(
+                                (done, failure) ->
+                                        guarded(batch, () -> onApplied(batch, done, failure)),
+                                executor);
+    }
+
+    /**
+     * Answers with the new leases first. Only then other sessions may cause recalls, so a mount
+     * gets every grant before its recall.
+     */
+    private void onApplied(
+            Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
+        end(batch);
+        if (failure == null) {
+            batch.rpc.reply(reply(batch, done));
+            dropLeasesOfRemoved(batch);
+        } else {
+            fail(batch, failure);
+        }
+        // Nothing depends on access times, so they keep no reader waiting.
+        boolean seen = batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR);
+        // The first commands of a batch that failed may be in the log.
+        long position = failure == null ? done.position() : log.appliedPosition();
+        release(batch, seen ? position : 0);
+    }
+
+    /** The mount forgets the lease of an inode that it has removed, and never returns it. */
+    private void dropLeasesOfRemoved(Batch batch) {
+        List<Command> commands = batch.request.getCommandsList();
+        if (commands.stream().noneMatch(c -> c.hasUnlink() || c.hasRename() || c.hasPin())) {
+            return;
+        }
+        Set<InodeId> used = new LinkedHashSet<>();
+        batch.needs.forEach(need -> used.add(need.inode()));
+        for (Command c : commands) {
+            if (c.hasCreate() || c.hasPin()) {
+                used.add(
+                        new InodeId(c.hasPin() ? c.getPin().getInode() : c.getCreate().getInode()));
+            }
+        }
+        log.read(tables -> used.stream().filter(inode -> tables.inode(inode) == null).toList())
+                .forEach(inode -> leases.drop(batch.session.id(), inode));
+    }
+
+    /** The mount keeps an open file, because another mount may be about to remove it. */
+    private static boolean onlyPins(Batch batch) {
+        return batch.request.getCommandsList().stream().allMatch(c -> c.getPin().getPinned());
+    }
+
+    private boolean cutsChunk(Batch batch) {
+        return batch.commands.stream()
+                .anyMatch(
+                        issued ->
+                                issued.command() instanceof SetAttributesCommand set
+                                        && set.size() != null
+                                        && log.read(set::cutsChunk));
+    }
+
+    /** The highest inode number that a command or a pool has used. */
+    private long lastInode() {
+        return log.read(tables -> tables.counter(Counter.INODE));
+    }
+
+    /**
+     * Waits until the record is on disk, for answers that a power cut must not undo. After a cut
+     * through a chunk the mount erases bytes at the nodes: with its old size the file would show
+     * zeros. After a grant of inode numbers the mount uses them: a second grant would give them to
+     * other files. Behind a command of another session, a power cut could change the order of the
+     * two.
+     *
+     * <p>For an fsync(2) the force begins at once. The answer waits only for a quick disk: the
+     * mount's next commands and lookups wait for this answer.
+     */
+    private CompletableFuture<Submitted<List<CommandResult>>> forced(
+            Batch batch, Submitted<List<CommandResult>> done, boolean needed) {
+        if (needed || batch.request.getForce()) {
+            var force = log.force(done.position());
+            if (needed || log.forcesQuickly()) {
+                return force.thenApply(_ -> done);
+            }
+        }
+        return CompletableFuture.completedFuture(done);
+    }
+
+    private static void fail(Batch batch, Throwable failure) {
+        boolean gone = Futures.cause(failure) instanceof FsException e && e.errno() == Errno.ESTALE;
+        if (gone) {
+            batch.rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+        } else {
+            CallAnswers.fail(batch.rpc, failure);
+        }
+    }
+
+    private SubmitReply reply(Batch batch, Submitted<List<CommandResult>> done) {
+        commandCount += done.result().size();
+        var reply =
+                SubmitReply.newBuilder()
+                        .setPosition(done.position())
+                        .setForcedPosition(log.forcedPosition());
+        boolean numbered = false;
+        for (int i = 0; i < done.result().size(); i++) {
+            CommandResult result = done.result().get(i);
+            Command command = batch.request.getCommands(i);
+            boolean opens =
+                    command.hasCreate()
+                            && command.getCreate().getOpen()
+                            && result.getErrno() == 0
+                            && result.hasInode();
+            reply.addResults(opens ? withLease(batch, command, result) : result);
+            numbered |= command.getCreate().getInode() != 0;
+        }
+        if (numbered) {
+            SessionRow row = log.read(tables -> tables.session(batch.session.id()));
+            reply.setInodePool(Wire.encode(row == null ? InodePool.EMPTY : row.pool()));
+        }
+        return reply.build();
+    }
+
+    /**
+     * The session that chose the inode's number has used the inode since. So it always gets the
+     * lease, above all limits. After a restart of the server it reclaims the lease itself.
+     */
+    private CommandResult withLease(Batch batch, Command command, CommandResult result) {
+        InodeId id = new InodeId(result.getInode().getInode());
+        SessionId session = batch.session.id();
+        boolean made = command.getCreate().getInode() != 0 && !batch.request.getSentAgain();
+        // A repeated command gets its recorded answer, and the file may have changed since.
+        InodeRow row = made ? null : log.read(tables -> tables.inode(id));
+        if (row != null && row.attributes().version() != result.getInode().getVersion()) {
+            return result;
+        }
+        LeaseState lease =
+                made
+                        ? leases.grantMade(session, id)
+                        : leases.tryGrant(session, id, LeaseMode.WRITE);
+        return lease == null ? result : result.toBuilder().setLease(Wire.encode(lease)).build();
+    }
+
+    private void end(Batch batch) {
+        running.remove(batch.key, batch);
+    }
+}

@@ -1,0 +1,32 @@
+package org.keelfs.metadata.nodes;
+
+import java.util.List;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.register.Muteness;
+
+/** Rows of storage nodes for tests. */
+public final class NodeRows {
+    private NodeRows() {}
+
+    /** A node that has registered once, and serves. */
+    public static NodeRow of(int number, String name) {
+        return new NodeRow(
+                new NodeId(number),
+                new byte[16],
+                name,
+                "h",
+                number,
+                "r",
+                false,
+                1,
+                1,
+                0,
+                Muteness.NONE,
+                List.of(),
+                false,
+                "",
+                0,
+                0);
+    }
+}

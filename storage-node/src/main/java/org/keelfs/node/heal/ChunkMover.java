@@ -1,0 +1,476 @@
+package org.keelfs.node.heal;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.InvariantViolation;
+import org.keelfs.buffer.BudgetExceededException;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.SessionId;
+import org.keelfs.model.Timestamp;
+import org.keelfs.node.index.ChunkIndex;
+import org.keelfs.node.index.RecordsOnly;
+import org.keelfs.node.store.LostSector;
+import org.keelfs.node.store.SectorStore;
+import org.keelfs.node.store.StoreFailedException;
+import org.keelfs.node.store.StoredSectors;
+import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.CopySeal;
+import org.keelfs.register.Hint;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.ReplicaEffects;
+import org.keelfs.register.ReplicaRegister;
+import org.keelfs.register.RescueSeal;
+import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
+import org.keelfs.register.SealRound;
+import org.keelfs.register.StampMap;
+import org.keelfs.register.StampRun;
+import org.keelfs.register.ValueRun;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
+import org.keelfs.wire.proto.MetadataProto.Replica;
+import org.keelfs.wire.proto.NodeProto.DigestValue;
+import org.keelfs.wire.proto.NodeProto.Run;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
+ * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
+ * this node in it, and so brings what has changed since. A third kind of order restores the damaged
+ * sectors of a member. Any thread; the executor runs the orders.
+ */
+public final class ChunkMover implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ChunkMover.class);
+
+    /** Sectors of one request: half of the largest frame. */
+    private static final int STEP_SECTORS = 128;
+
+    /** Sectors between two parts that one request brings along. They cost less than a request. */
+    private static final int GAP_SECTORS = 16;
+
+    /** The copy is repeated while more sectors than this have changed. The seal moves the rest. */
+    private static final int REST_SECTORS = 256;
+
+    /** Epoch of the copy's requests. They promise nothing, and a new epoch does not end them. */
+    private static final long ANY_EPOCH = 0;
+
+    /** Programs may write as fast as this node copies. */
+    private static final int PASSES_MAX = 4;
+
+    private static final long ATTEMPT_NS = 1_000_000_000L;
+
+    /** Less than the metadata server waits. */
+    private static final long SEAL_NS = 4_000_000_000L;
+
+    /** The same where replicas are mended: the seal may carry a whole chunk to each. */
+    private static final long MEND_NS = 20_000_000_000L;
+
+    private final SectorStore store;
+    private final ChunkIndex index;
+    private final Scrubber scrubber;
+    private final Executor executor;
+    private final Function<Replica, RpcClient> connect;
+    private final Consumer<Throwable> onFatal;
+    private final ReplicaRegister<Integer> register;
+    private final Map<String, RpcClient> peers = new ConcurrentHashMap<>();
+    private final CopyPace pace = new CopyPace(System.nanoTime());
+
+    /**
+     * @param executor runs orders, which take seconds
+     * @param connect makes a client for the node of a replica
+     * @param onFatal called for bugs: the process has to halt
+     */
+    public ChunkMover(
+            SectorStore store,
+            ChunkIndex index,
+            Scrubber scrubber,
+            Executor executor,
+            Function<Replica, RpcClient> connect,
+            Consumer<Throwable> onFatal) {
+        this.store = store;
+        this.index = index;
+        this.scrubber = scrubber;
+        this.executor = executor;
+        this.connect = connect;
+        this.onFatal = onFatal;
+        this.register = new ReplicaRegister<>(index);
+    }
+
+    /** Takes an order. Never waits. */
+    public void onOrder(RpcRequest request) {
+        var order = request.decode(MoveChunkRequest.parser());
+        try {
+            executor.execute(() -> request.reply(run(order, request::tellProgress)));
+        } catch (RejectedExecutionException e) {
+            request.fail(RpcStatus.BUSY, "too many chunks are on their way to this node");
+        }
+    }
+
+    private MoveChunkReply run(MoveChunkRequest order, Runnable onProgress) {
+        var chunk = new ChunkId(order.getChunk());
+        var reply = MoveChunkReply.newBuilder();
+        try {
+            var calls =
+                    new ReplicaCalls(
+                            order.getReplicasList(),
+                            node ->
+                                    peers.computeIfAbsent(
+                                            node.getName()
+                                                    + "@"
+                                                    + node.getHost()
+                                                    + ":"
+                                                    + node.getPort(),
+                                            _ -> connect.apply(node)));
+            var copy = new Copy(chunk, order, calls, onProgress);
+            if (order.getToCount() != 0) {
+                reply.setDigest(seal(chunk, order, calls, onProgress));
+            } else if (!order.getRestore()) {
+                copy.run();
+            }
+            // A source may have lost sectors that another replica has.
+            copy.restore(reply);
+        } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
+            LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
+            reply.setRefused(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            reply.setRefused("this node stops");
+        } catch (InvariantViolation e) {
+            LOG.error("moving {} failed: a bug", chunk, e);
+            onFatal.accept(e);
+            reply.setRefused("a bug; the node's log says more");
+        }
+        return reply.build();
+    }
+
+    private static SectorRun whole(MoveChunkRequest order) {
+        return new SectorRun(0, order.getSectors());
+    }
+
+    /**
+     * Seals the chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
+     * have to be mended.
+     */
+    private static DigestValue seal(
+            ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress)
+            throws InterruptedException {
+        var grant =
+                new ChunkGrant(
+                        chunk,
+                        order.getEpoch(),
+                        new ReplicaSet(nodes(order.getToList())),
+                        whole(order),
+                        ChunkGrant.Mode.READ,
+                        new SessionId(0));
+        List<NodeId> whole = nodes(order.getWholeList());
+        long limitNs = whole.isEmpty() ? SEAL_NS : MEND_NS;
+        var times = new RoundTimes(ATTEMPT_NS, System.nanoTime() + limitNs);
+        var voters = new ReplicaSet(nodes(order.getFromList()));
+        Hint hint = order.hasHint() ? RegisterCodec.decode(order.getHint()) : null;
+        var plan = new SealPlan(grant, voters, whole, hint, times);
+        SealRound round;
+        if (order.getCopy()) {
+            round = new CopySeal(plan);
+        } else {
+            round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
+        }
+        SealOutcome outcome = new RoundCaller<SealOutcome>(calls, onProgress).run(round);
+        if (!(outcome instanceof SealOutcome.Sealed opened)) {
+            throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);
+        }
+        return DigestValue.newBuilder()
+                .setHigh(opened.digest().high())
+                .setLow(opened.digest().low())
+                .build();
+    }
+
+    private static List<NodeId> nodes(List<Integer> numbers) {
+        return numbers.stream().map(NodeId::new).toList();
+    }
+
+    /**
+     * The parts of a chunk that a copy asks for. A chunk that was written here and there, as a
+     * database does it, has thousands of short runs. A request for each would take minutes.
+     *
+     * @param wanted ascending; holes need no request
+     */
+    static List<SectorRun> parts(List<StampRun> wanted) {
+        var parts = new ArrayList<SectorRun>();
+        int from = 0;
+        int end = 0;
+        for (StampRun stamp : wanted) {
+            SectorRun run = stamp.run();
+            for (int at = run.first(); at < run.end() && !stamp.hole(); ) {
+                if (end == from || at - end > GAP_SECTORS || at - from >= STEP_SECTORS) {
+                    if (end > from) {
+                        parts.add(SectorRun.between(from, end));
+                    }
+                    from = at;
+                }
+                end = Math.min(run.end(), from + STEP_SECTORS);
+                at = end;
+            }
+        }
+        if (end > from) {
+            parts.add(SectorRun.between(from, end));
+        }
+        return parts;
+    }
+
+    /** One run that copies a chunk from the other replicas. */
+    private final class Copy {
+        private final ChunkId chunk;
+        private final MoveChunkRequest order;
+        private final ReplicaCalls calls;
+        private final Runnable onProgress;
+        private final Set<NodeId> failed = new HashSet<>();
+        private long bytes;
+        private boolean scrubbed;
+
+        Copy(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress) {
+            this.onProgress = onProgress;
+            this.chunk = chunk;
+            this.order = order;
+            this.calls = calls;
+        }
+
+        /** Copies the chunk, unless this node has a replica of its own. */
+        void run() throws InterruptedException {
+            boolean isMember;
+            synchronized (index.lock(chunk)) {
+                var state = index.state(chunk);
+                isMember = state != null && state.sealed() != 0;
+            }
+            int sectors = REST_SECTORS + 1;
+            for (int pass = 0; !isMember && pass < PASSES_MAX && sectors > REST_SECTORS; pass++) {
+                sectors = copyDifference();
+            }
+        }
+
+        /** Restores damaged sectors, and tells which are left. */
+        void restore(MoveChunkReply.Builder reply) throws InterruptedException {
+            List<SectorRun> before;
+            List<SectorRun> left = damaged();
+            do { // The first good sector starts a scrub, which may find more.
+                before = left;
+                for (SectorRun run : before) {
+                    for (int at = run.first(); at < run.end(); at += STEP_SECTORS) {
+                        restore(SectorRun.between(at, Math.min(at + STEP_SECTORS, run.end())));
+                    }
+                }
+                left = damaged();
+            } while (!left.equals(before));
+            reply.setBytes(bytes).setUnanswered(!failed.isEmpty());
+            reply.setLostSectors(left.stream().mapToInt(SectorRun::count).sum());
+            for (SectorRun run :
+                    left.subList(0, Math.min(left.size(), MessageLimits.LOST_RUNS_MAX))) {
+                reply.addLost(Run.newBuilder().setFirst(run.first()).setCount(run.count()));
+            }
+        }
+
+        private List<SectorRun> damaged() {
+            synchronized (index.lock(chunk)) {
+                return index.damagedRuns(chunk, whole(order));
+            }
+        }
+
+        /** If no replica has all of these sectors, each may be elsewhere. */
+        private void restore(SectorRun run) throws InterruptedException {
+            var fetch = new RegisterRequest.Fetch(chunk, ANY_EPOCH, run);
+            int missing = run.count();
+            for (NodeId node : calls.living()) {
+                if (missing > 0 && !failed.contains(node)) {
+                    missing -= restoreFrom(node, fetch);
+                }
+            }
+        }
+
+        private int restoreFrom(NodeId node, RegisterRequest fetch) throws InterruptedException {
+            try {
+                return ask(
+                        node,
+                        fetch,
+                        reply ->
+                                reply instanceof RegisterReply.Values(var values)
+                                        ? putRestored(values)
+                                        : 0);
+            } catch (FsException e) {
+                LOG.debug("{} does not restore sectors of {}: {}", node, chunk, e.getMessage());
+                failed.add(node); // Each further request could take as long.
+                return 0;
+            }
+        }
+
+        /**
+         * Reads the whole chunk first, because more sectors may be damaged. The source may be a
+         * node outside of the set, which deletes its replica when no member reports damage.
+         */
+        private int putRestored(List<ValueRun> told) throws InterruptedException {
+            var values = told.stream().filter(value -> !LostSector.isLost(value)).toList();
+            if (values.isEmpty()) {
+                return 0;
+            }
+            if (!scrubbed) {
+                scrubber.scrubNow(chunk);
+                scrubbed = true;
+            }
+            return put(values, register::onRestore);
+        }
+
+        /** Returns the number of sectors that were different. */
+        private int copyDifference() throws InterruptedException {
+            NodeId source = null;
+            RegisterReply.StampsAnswer best = null;
+            var ask = new RegisterRequest.Stamps(chunk, ANY_EPOCH, whole(order));
+            for (NodeId node : calls.living()) {
+                if (best == null || best.sealed() < order.getEpoch()) {
+                    var answer = ask(node, ask, reply -> reply);
+                    if (answer instanceof RegisterReply.StampsAnswer stamps
+                            && (best == null || stamps.sealed() > best.sealed())) {
+                        source = node;
+                        best = stamps;
+                    }
+                }
+            }
+            if (calls.living().isEmpty()) {
+                throw new FsException(Errno.EIO, "no replica to copy from");
+            }
+            if (source == null || best == null) {
+                return 0; // No member knows the chunk: it was never written.
+            }
+            List<StampRun> wanted = difference(StampMap.of(best.stamps()));
+            boolean taken = true;
+            for (StampRun stamp : wanted) {
+                taken = taken && (!stamp.hole() || putHole(stamp));
+            }
+            for (SectorRun part : parts(wanted)) {
+                taken = taken && copy(source, part);
+            }
+            if (!taken) {
+                return 0; // This node has a replica of its own, or had one.
+            }
+            return wanted.stream().mapToInt(stamp -> stamp.run().count()).sum();
+        }
+
+        private List<StampRun> difference(StampMap there) {
+            List<StampRun> here;
+            synchronized (index.lock(chunk)) {
+                here = index.stamps(chunk, whole(order));
+            }
+            var wanted = new ArrayList<StampRun>();
+            there.forEachDifference(
+                    StampMap.of(here),
+                    whole(order),
+                    stamp -> {
+                        if (stamp.timestamp().isAfter(Timestamp.ZERO)) {
+                            wanted.add(stamp);
+                        }
+                    });
+            return wanted;
+        }
+
+        /** Each hole gets a record of its own, as a chunk may have thousands of holes. */
+        private boolean putHole(StampRun stamp) throws InterruptedException {
+            var hole = new ValueRun(stamp.run(), stamp.timestamp(), null);
+            return put(List.of(hole), register::onFill);
+        }
+
+        private boolean copy(NodeId source, SectorRun part) throws InterruptedException {
+            long before = bytes;
+            long beganNs = System.nanoTime();
+            boolean taken =
+                    ask(
+                            source,
+                            new RegisterRequest.Fetch(chunk, ANY_EPOCH, part),
+                            reply ->
+                                    reply instanceof RegisterReply.Values(var values)
+                                            && put(values, register::onFill));
+            TimeUnit.NANOSECONDS.sleep(
+                    pace.onCopied(
+                            bytes - before, order.getBytesPerSecond(), beganNs, System.nanoTime()));
+            return taken;
+        }
+
+        private <T> T ask(NodeId node, RegisterRequest request, ReplyReader<T> use)
+                throws InterruptedException {
+            RpcReply frame;
+            try {
+                frame = calls.send(node, request).get();
+            } catch (ExecutionException e) {
+                throw new FsException(Errno.EIO, node + ": " + Futures.cause(e).getMessage());
+            }
+            try {
+                RegisterReply reply = ReplicaCalls.answer(frame);
+                return use.of(reply);
+            } finally {
+                frame.release();
+            }
+        }
+
+        private <T> T put(List<ValueRun> values, Input<T> input) throws InterruptedException {
+            int length = 0;
+            for (ValueRun value : values) {
+                if (value.payload() instanceof PayloadBuffer payload) {
+                    length += payload.length();
+                    if (StoredSectors.firstBad(payload.bytes(), 0) < value.run().count()) {
+                        throw new FsException(Errno.EIO, "a sector arrived damaged");
+                    }
+                }
+            }
+            while (!store.commit().hasRoom(length)) {
+                store.commit().awaitDurable(store.commit().appendedPosition());
+            }
+            if (!store.hasSpace(length)) {
+                throw new FsException(Errno.ENOSPC, "no room on the disk");
+            }
+            bytes += length;
+            if (length > 0) {
+                onProgress.run();
+            }
+            synchronized (index.lock(chunk)) {
+                return input.take(chunk, values, new RecordsOnly(index));
+            }
+        }
+    }
+
+    /** An input of the register machine that brings values. */
+    private interface Input<T> {
+        T take(ChunkId chunk, List<ValueRun> values, ReplicaEffects<Integer> out);
+    }
+
+    private interface ReplyReader<T> {
+        T of(RegisterReply reply) throws InterruptedException;
+    }
+
+    @Override
+    public void close() {
+        peers.values().forEach(RpcClient::close);
+    }
+}

@@ -1,0 +1,296 @@
+package org.keelfs.node.heal;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.LongSummaryStatistics;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.buffer.BudgetExceededException;
+import org.keelfs.buffer.BufferPool;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
+import org.keelfs.node.index.ChunkIndex;
+import org.keelfs.node.store.LogPosition;
+import org.keelfs.node.store.RunWords;
+import org.keelfs.node.store.SectorStore;
+import org.keelfs.node.store.SegmentUnavailableException;
+import org.keelfs.node.store.StoreThreads;
+import org.keelfs.node.store.StoredSectors;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads all stored sectors within some days, and marks those that the disk does not return as they
+ * were written. The node answers them as damaged. The metadata server hears of their chunks, and
+ * has them restored from other replicas ({@link ChunkMover}). One thread of its own.
+ */
+public final class Scrubber implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
+
+    /** Sectors read at a time. */
+    private static final int SECTORS_MAX = 64;
+
+    /** Chunks listed at a time. */
+    private static final int PAGE = 4_096;
+
+    private static final int CHUNK_SECTORS_MAX = 16_384;
+    private static final long MEMORY_TIMEOUT_MS = 10_000;
+
+    /** The node is busy when it has just started. */
+    private static final long START_PAUSE_NS = TimeUnit.SECONDS.toNanos(10);
+
+    /** Time between two looks at the clock while no round is due. */
+    private static final long LOOK_MS = TimeUnit.HOURS.toMillis(1);
+
+    /** Time between two looks at the rate. The progress is saved then, too. */
+    private static final long PLAN_NS = TimeUnit.MINUTES.toNanos(5);
+
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final SectorStore store;
+    private final ChunkIndex index;
+    private final BufferPool pool;
+    private final long periodMs;
+    private final Path file;
+    private final CountDownLatch ended = new CountDownLatch(1);
+    private final CountDownLatch stopped = new CountDownLatch(1);
+    private final LongAdder damaged = new LongAdder();
+
+    private volatile ScrubProgress progress;
+
+    /** 0: without pauses. */
+    private long bytesPerSecond;
+
+    private long plannedNs;
+
+    /**
+     * Starts the scrubber.
+     *
+     * @param days time in which it reads everything once; 0: no scrubbing
+     * @param file where it keeps its progress
+     */
+    public Scrubber(
+            SectorStore store,
+            ChunkIndex index,
+            BufferPool pool,
+            int days,
+            Path file,
+            StoreThreads threads) {
+        this.store = store;
+        this.index = index;
+        this.pool = pool;
+        this.periodMs = TimeUnit.DAYS.toMillis(days);
+        this.file = file;
+        this.progress = ScrubProgress.load(file);
+        if (days > 0) {
+            threads.start("scrubber", this::run);
+        } else {
+            ended.countDown();
+        }
+    }
+
+    private void run() {
+        try {
+            boolean over = pause(START_PAUSE_NS);
+            while (!over) {
+                long pauseMs = progress.pauseMs(periodMs, System.currentTimeMillis());
+                if (pauseMs == 0) {
+                    try {
+                        long found = scrubAll();
+                        LOG.info("All sectors are scrubbed: {} damaged ones were found", found);
+                    } catch (RuntimeException e) {
+                        LOG.error("Scrubbing stops at {}, and goes on later", progress, e);
+                        pauseMs = LOOK_MS;
+                    }
+                }
+                over = pause(TimeUnit.MILLISECONDS.toNanos(Math.min(pauseMs, LOOK_MS)));
+            }
+        } catch (InterruptedException _) {
+            LOG.debug("the scrubber stops at {}", progress);
+        } finally {
+            progress.save(file);
+            ended.countDown();
+        }
+    }
+
+    /**
+     * Reads all chunks once, or those that are left of a round that was cut short. Returns the
+     * number of damaged sectors.
+     */
+    public long scrubAll() throws InterruptedException {
+        progress = progress.begun(System.currentTimeMillis());
+        long found = 0;
+        var ahead = new LongSummaryStatistics();
+        index.forEachChunk(
+                chunk -> {
+                    if (chunk > progress.lastChunk()) {
+                        ahead.accept(chunk);
+                    }
+                });
+        long left = ahead.getCount();
+        plan(1);
+        // Newer chunks wait for the next round. They may come faster than they are read.
+        while (progress.lastChunk() < ahead.getMax()) {
+            long[] page = index.chunksFrom(progress.lastChunk() + 1, PAGE);
+            if (page.length == 0) {
+                break;
+            }
+            for (long chunk : page) {
+                if (System.nanoTime() - plannedNs >= PLAN_NS) {
+                    plan((double) left / Math.max(left, index.chunkCount()));
+                }
+                found += scrub(new ChunkId(chunk), this::checkInRound);
+                progress = progress.past(chunk);
+                left = Math.max(1, left - 1);
+            }
+        }
+        progress = progress.ended(System.currentTimeMillis());
+        progress.save(file);
+        return found;
+    }
+
+    /**
+     * Sets the rate from the stored bytes and the time that is left.
+     *
+     * @param share of the chunks that are to be read in this round
+     */
+    private void plan(double share) {
+        if (periodMs > 0) {
+            long left = (long) (store.liveBytes() * share);
+            bytesPerSecond = progress.bytesPerSecond(left, periodMs, System.currentTimeMillis());
+            progress.save(file);
+        }
+        plannedNs = System.nanoTime();
+    }
+
+    /** When the last complete round ended, milliseconds since 1970; 0: there was none. */
+    public long lastEndMs() {
+        return progress.endedMs();
+    }
+
+    /**
+     * Reads one chunk now, without pauses, and marks its damaged sectors. Any thread.
+     *
+     * @throws BudgetExceededException when there is no memory, or no file can be opened now
+     */
+    void scrubNow(ChunkId chunk) throws InterruptedException {
+        long _ = scrub(chunk, this::check);
+    }
+
+    /** Reads neighbouring sectors at a place of the log. Returns the number of damaged ones. */
+    private interface RunCheck {
+        long of(ChunkId chunk, int first, int count, long place) throws InterruptedException;
+    }
+
+    private long scrub(ChunkId chunk, RunCheck check) throws InterruptedException {
+        long found = 0;
+        int from = 0;
+        while (from < CHUNK_SECTORS_MAX) {
+            long[] words = places(chunk, SectorRun.between(from, CHUNK_SECTORS_MAX));
+            if (words.length == 0) {
+                break;
+            }
+            int first = RunWords.first(words, 0);
+            int count = Math.min(SECTORS_MAX, RunWords.count(words, 0));
+            if (!RunWords.isHole(words, 0) && !RunWords.isDamaged(words, 0)) {
+                found += check.of(chunk, first, count, RunWords.place(words, 0));
+            }
+            from = first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count);
+        }
+        return found;
+    }
+
+    private long[] places(ChunkId chunk, SectorRun run) {
+        synchronized (index.lock(chunk)) {
+            return index.places(chunk, run);
+        }
+    }
+
+    private long checkInRound(ChunkId chunk, int first, int count, long place)
+            throws InterruptedException {
+        long found = 0;
+        try {
+            found = check(chunk, first, count, place);
+        } catch (BudgetExceededException e) {
+            LOG.debug("some sectors of {} are not scrubbed", chunk, e);
+        }
+        if (pause(pauseNs(count))) {
+            throw new InterruptedException("stopped");
+        }
+        return found;
+    }
+
+    private long pauseNs(int sectors) {
+        long bytes = (long) sectors * Payload.STORED_SECTOR_BYTES;
+        return bytesPerSecond == 0 ? 0 : bytes * TimeUnit.SECONDS.toNanos(1) / bytesPerSecond;
+    }
+
+    private long check(ChunkId chunk, int first, int count, long place)
+            throws InterruptedException {
+        var segment = store.log().segment(LogPosition.segment(place));
+        if (place >= store.commit().durablePosition() || segment == null || !segment.retain()) {
+            // The bytes are not written yet, or compaction has moved them and checked the copy.
+            return 0;
+        }
+        long found = 0;
+        try {
+            var bytes = pool.allocate(count * Payload.STORED_SECTOR_BYTES, MEMORY_TIMEOUT_MS);
+            try {
+                segment.readFully(bytes.bytes(), LogPosition.offset(place));
+                int bad = StoredSectors.firstBad(bytes.bytes(), 0);
+                while (bad < count) {
+                    found += mark(chunk, first + bad, 1, placeOf(place, bad));
+                    bad = StoredSectors.firstBad(bytes.bytes(), bad + 1);
+                }
+            } finally {
+                bytes.release();
+            }
+        } catch (SegmentUnavailableException e) {
+            throw new BudgetExceededException(e.getMessage() + "; nothing is damaged");
+        } catch (IOException e) {
+            limited.say("disk", "The disk cannot read %s: %s".formatted(chunk, e.getMessage()));
+            found += mark(chunk, first, count, place);
+        } finally {
+            segment.release();
+        }
+        return found;
+    }
+
+    private static long placeOf(long place, int index) {
+        return place + (long) index * Payload.STORED_SECTOR_BYTES;
+    }
+
+    private long mark(ChunkId chunk, int first, int count, long place) {
+        if (!index.markDamaged(chunk.value(), first, count, place)) {
+            return 0;
+        }
+        limited.say(
+                chunk,
+                "sector %d of %s is damaged at %s; another replica will restore it"
+                        .formatted(first, chunk, LogPosition.describe(place)));
+        damaged.add(count);
+        return count;
+    }
+
+    /** Sectors found damaged since the start. */
+    public long damagedSectorCount() {
+        return damaged.sum();
+    }
+
+    /** Returns whether the scrubber has to stop. */
+    private boolean pause(long ns) throws InterruptedException {
+        return stopped.await(ns, TimeUnit.NANOSECONDS);
+    }
+
+    @Override
+    public void close() {
+        stopped.countDown();
+        try {
+            ended.await();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}
