@@ -11,7 +11,7 @@
   <!-- The last lines, for `keelfs debug collect`. -->
   <appender name="RECENT" class="org.keelfs.process.RecentLog"/>
   <logger name="io.netty" level="WARN"/>
-  <!-- A machine without a network card is no fault. -->
+  <!-- A host without a network card is no fault. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
   <root level="${KEELFS_LOG_LEVEL:-${keelfs.log.level:-INFO}}">
     <appender-ref ref="STDERR"/>

@@ -10,7 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Set;
 
-/** Writes files that have the old or the new content, whenever the machine stops. */
+/** Writes files that have the old or the new content, whenever the host stops. */
 public final class AtomicFile {
     private AtomicFile() {}
 

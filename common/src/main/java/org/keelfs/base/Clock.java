@@ -1,20 +1,20 @@
 package org.keelfs.base;
 
-/** Time for drivers. Machines never read a clock: they get {@code nowNs} as an argument. */
+/** Time for drivers. State machines never read a clock: they get {@code nowNs} as an argument. */
 public interface Clock {
     /** Monotonic nanoseconds of this process, like {@link System#nanoTime()}. */
     long nanoTime();
 
     /**
-     * Monotonic nanoseconds that also count while the machine is suspended, unlike {@link
-     * #nanoTime}. Leases need this clock: the server does not wait for a suspended machine.
+     * Monotonic nanoseconds that also count while the state machine is suspended, unlike {@link
+     * #nanoTime}. Leases need this clock: the server does not wait for a suspended state machine.
      */
     long sinceBootNs();
 
     /** Nanoseconds since 1970-01-01T00:00Z, for times that users see. This clock may jump. */
     long wallNs();
 
-    /** The machine's own clocks. */
+    /** The host's own clocks. */
     Clock SYSTEM =
             new Clock() {
                 @Override

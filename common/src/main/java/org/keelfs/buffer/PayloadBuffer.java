@@ -4,8 +4,8 @@ import java.nio.ByteBuffer;
 import org.keelfs.model.Payload;
 
 /**
- * Off-heap bytes with a reference count. Machines see only {@link Payload}; drivers see this type.
- * A new payload has the count 1. Retain a payload to keep it after the call that passed it. Release
+ * Off-heap bytes with a reference count. Hosts see only {@link Payload}; drivers see this type. A
+ * new payload has the count 1. Retain a payload to keep it after the call that passed it. Release
  * it once for each count that you hold. Slices share the count of the whole.
  */
 public interface PayloadBuffer extends Payload {

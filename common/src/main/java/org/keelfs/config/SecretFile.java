@@ -17,7 +17,7 @@ public final class SecretFile {
      * Refuses a file that the group or others can read. Pipes pass. A missing file passes too:
      * reading it gives a better message.
      *
-     * @throws ConfigException with the command that mends it
+     * @throws ConfigException with the command that repairs it
      */
     public static void requirePrivate(Path file) throws IOException {
         if (Files.isDirectory(file)) {

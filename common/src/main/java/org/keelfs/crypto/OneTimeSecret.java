@@ -7,7 +7,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
 /**
- * A random secret that an administrator hands to another machine. The keys for its two uses are
+ * A random secret that an administrator hands to another host. The keys for its two uses are
  * derived from it with HKDF.
  */
 public final class OneTimeSecret {

@@ -123,7 +123,7 @@ public final class CertificateKeeper implements AutoCloseable {
             TlsIdentity identity = present.get();
             X509Certificate certificate = identity.certificate();
             Instant end = certificate.getNotAfter().toInstant();
-            // Another mount of this machine, or `cluster join`, may have renewed the file.
+            // Another mount of this host, or `cluster join`, may have renewed the file.
             if (end.toEpochMilli() > transport.certificateUntilMs()) {
                 transport.renew(identity);
             }

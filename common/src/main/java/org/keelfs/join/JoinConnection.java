@@ -24,8 +24,8 @@ import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FieldLimits;
 
 /**
- * A connection of a machine that joins: TLS 1.3, in which only the server has a certificate. Each
- * side sends one message: 4 bytes of length, big endian, then the message. Blocking.
+ * A connection of a host that joins: TLS 1.3, in which only the server has a certificate. Each side
+ * sends one message: 4 bytes of length, big endian, then the message. Blocking.
  */
 public final class JoinConnection implements AutoCloseable {
     /** The longest message has the keys of 64 nodes, 2 kB each. */
@@ -92,7 +92,7 @@ public final class JoinConnection implements AutoCloseable {
         return socket;
     }
 
-    /** Address of this machine as the other side reaches it. */
+    /** Address of this host as the other side reaches it. */
     public InetAddress ownAddress() {
         return socket.getLocalAddress();
     }

@@ -1,4 +1,4 @@
-/** How a machine without a certificate asks to join a cluster. */
+/** How a host without a certificate asks to join a cluster. */
 @NullMarked
 package org.keelfs.join;
 

@@ -18,13 +18,13 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.register.WholeChunk;
 
-/** One change of a chunk in the tables, at its place in the metadata log. */
+/** One change of a chunk in the tables, at its position in the metadata log. */
 public sealed interface ChunkChange {
     /** Returns the chunk as it is now, or null when the change came too late. */
     @Nullable ChunkRow apply(Tables tables);
 
     /**
-     * A chunk for a place that has none. The writer may have yet to create the file ({@link
+     * A chunk for a position that has none. The writer may have yet to create the file ({@link
      * EarlyChunks}).
      *
      * @param epoch its first epoch, in which it is OPEN
@@ -89,7 +89,7 @@ public sealed interface ChunkChange {
      * A fresh epoch. Refused for a writer while the chunk is frozen.
      *
      * @param inode the file of the request; a writer's chunk belongs to this file alone
-     * @param index its place there
+     * @param index its position there
      * @param expectedEpoch the epoch that ends; the change is refused if the chunk has another one
      * @param writer holder of WRITE, or 0 for the readers
      */
@@ -120,7 +120,7 @@ public sealed interface ChunkChange {
      * The next writer goes on in the epoch of the last writer, which left all replicas whole (R2).
      *
      * @param inode the file of the request; the chunk belongs to this file alone
-     * @param index its place there
+     * @param index its position there
      */
     record TakeOver(ChunkId chunk, InodeId inode, long index, long epoch, long writer)
             implements ChunkChange {
@@ -240,7 +240,7 @@ public sealed interface ChunkChange {
 
     /**
      * The commit of a change of the replica set (R9). Refused unless the epoch is still the chunk's
-     * current one and the old set is in force. Refused also while a copy of the chunk is not OPEN,
+     * current one and the old set is in effect. Refused also while a copy of the chunk is not OPEN,
      * or the chunk itself is such a copy.
      *
      * @param sealed in the epoch, on the new set
@@ -295,7 +295,7 @@ public sealed interface ChunkChange {
     private static @Nullable ChunkRow inEpoch(
             Tables tables, ChunkId chunk, InodeId inode, long index, long epoch) {
         ChunkRow row = tables.chunk(chunk);
-        // A chunk that a removal has taken from its place still exists for a while.
+        // A chunk that a removal has taken from its position still exists for a while.
         boolean there = chunk.equals(tables.chunkAt(inode, index));
         return row != null && there && row.epoch() == epoch ? row : null;
     }

@@ -6,7 +6,7 @@ import org.keelfs.model.InodeId;
  * One chunk that a session asks for.
  *
  * @param inode the file
- * @param index the chunk's place in it
+ * @param index the chunk's position in it
  * @param write whether the chunk is made where there is none
  * @param wrappedKey for a chunk that is made; not to be changed
  * @param knownEpoch epoch in which the session still has its state of the chunk, 0 for none

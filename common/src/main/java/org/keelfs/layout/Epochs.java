@@ -21,7 +21,7 @@ public final class Epochs {
     private long end;
 
     /**
-     * @param reservation records {@link #reserve}, and returns its result when the record is forced
+     * @param reservation records {@link #reserve}, and returns its result when the record is synced
      */
     public Epochs(LongSupplier reservation) {
         this.reservation = reservation;

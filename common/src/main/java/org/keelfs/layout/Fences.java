@@ -8,7 +8,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
@@ -41,13 +41,13 @@ public class Fences {
      * The fences that must end before a truncation or a clone changes the chunks of this file.
      * Without them, a write of an evicted session would be acknowledged and lost.
      *
-     * @return fresh epochs, which the driver records and forces before the rounds
+     * @return fresh epochs, which the driver records and syncs before the rounds
      */
     public List<ChunkChange> beforeChange(Tables tables, InodeId file) {
         List<ChunkChange> fences = new ArrayList<>();
         List<NodeId> gone = tables.nodes().stream().filter(NodeRow::gone).map(NodeRow::id).toList();
-        for (ChunkPlace place : tables.chunksFrom(file, 0, ROWS_MAX)) {
-            ChunkRow chunk = tables.chunk(place.chunk());
+        for (ChunkMapEntry position : tables.chunksFrom(file, 0, ROWS_MAX)) {
+            ChunkRow chunk = tables.chunk(position.chunk());
             if (chunk != null
                     && Evicted.couldReach(tables, chunk)
                     && hasMajority(chunk.replicas(), gone)) {

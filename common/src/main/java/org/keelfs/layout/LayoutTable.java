@@ -17,9 +17,9 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.Place;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
@@ -40,10 +40,10 @@ import org.keelfs.register.WholeChunk;
 public final class LayoutTable<R extends ChunkRequest> {
     /* A request goes round until it has all its answers:
      * 1. decide() answers what the tables and the leases allow, and names changes for the rest.
-     * 2. The driver records these changes together, forces them before it answers, and calls onRecorded().
+     * 2. The driver records these changes together, syncs them before it answers, and calls onRecorded().
      * 3. Where another request was faster, the chunk is decided anew.
      *
-     * While a change is on its way into the log, its place is closed. The tables may show the new epoch already, but its
+     * While a change is on its way into the log, its position is closed. The tables may show the new epoch already, but its
      * sealer is not known here yet: another session would take the epoch for one that nobody seals, and end it. */
 
     /** Times that a chunk is decided anew because another request changed it in between. */
@@ -61,12 +61,12 @@ public final class LayoutTable<R extends ChunkRequest> {
     private final Placer placer;
     private final Map<ChunkId, Sealing> sealings = new LinkedHashMap<>();
     private final Map<ChunkId, WholeChunk> handedOver = new HandedOver();
-    private final Set<Place> closed = new LinkedHashSet<>();
+    private final Set<ChunkPosition> closed = new LinkedHashSet<>();
 
-    /** Chunks whose replica set is about to change. A frozen chunk has several places. */
+    /** Chunks whose replica set is about to change. A frozen chunk has several positions. */
     private final Set<ChunkId> changing = new LinkedHashSet<>();
 
-    /** Requests for a closed place, or for a chunk whose set is about to change. */
+    /** Requests for a closed position, or for a chunk whose set is about to change. */
     private List<R> behind = new ArrayList<>();
 
     /** The latest chunks that writers have handed over. All others need a fresh epoch. */
@@ -85,7 +85,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Chooses nodes for a new chunk. */
     public interface Placer {
         /** Throws {@link FsException} when there are too few nodes; EAGAIN: ask again. */
-        ReplicaSet place(int replicas, long epoch);
+        ReplicaSet position(int replicas, long epoch);
     }
 
     /** The driver's next step for a request. */
@@ -98,8 +98,8 @@ public final class LayoutTable<R extends ChunkRequest> {
         WAIT
     }
 
-    private static Place placeOf(ChunkWant want) {
-        return new Place(want.inode(), want.index());
+    private static ChunkPosition positionOf(ChunkWant want) {
+        return new ChunkPosition(want.inode(), want.index());
     }
 
     /**
@@ -129,12 +129,12 @@ public final class LayoutTable<R extends ChunkRequest> {
                 }
             }
         }
-        request.pending.keySet().forEach(i -> closed.add(placeOf(request.wants.get(i))));
+        request.pending.keySet().forEach(i -> closed.add(positionOf(request.wants.get(i))));
         return request.pending.isEmpty() ? Next.ANSWER : Next.RECORD;
     }
 
     private boolean waits(ChunkWant want, Tables tables) {
-        return closed.contains(placeOf(want))
+        return closed.contains(positionOf(want))
                 || (!changing.isEmpty()
                         && changing.contains(tables.chunkAt(want.inode(), want.index())));
     }
@@ -211,7 +211,7 @@ public final class LayoutTable<R extends ChunkRequest> {
             throw new FsException(Errno.EINVAL, "a new chunk needs a wrapped key and an index");
         }
         long epoch = epochs.getAsLong();
-        ReplicaSet replicas = placer.place(volume.replicas(), epoch);
+        ReplicaSet replicas = placer.position(volume.replicas(), epoch);
         return new Pending(
                 new ChunkChange.Create(
                         want.inode(),
@@ -302,7 +302,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      * @return requests to be decided now
      */
     public List<R> onFailed(R request) {
-        request.pending.keySet().forEach(i -> closed.remove(placeOf(request.wants.get(i))));
+        request.pending.keySet().forEach(i -> closed.remove(positionOf(request.wants.get(i))));
         request.pending.clear();
         return takeBehind();
     }
@@ -311,10 +311,10 @@ public final class LayoutTable<R extends ChunkRequest> {
      * The replica set of a chunk is about to change (R9). Requests for the chunk wait until {@link
      * #endChange}.
      *
-     * @return false when its place is closed already: try again later
+     * @return false when its position is closed already: try again later
      */
     public boolean beginChange(ChunkRow row) {
-        boolean begins = closed.add(new Place(row.inode(), row.index()));
+        boolean begins = closed.add(new ChunkPosition(row.inode(), row.index()));
         if (begins) {
             changing.add(row.id());
         }
@@ -327,7 +327,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      * @return requests to be decided now
      */
     public List<R> endChange(ChunkRow row) {
-        closed.remove(new Place(row.inode(), row.index()));
+        closed.remove(new ChunkPosition(row.inode(), row.index()));
         changing.remove(row.id());
         return takeBehind();
     }

@@ -1,4 +1,4 @@
-/** Machines that decide which session uses a chunk in which epoch, and who seals it. */
+/** State machines that decide which session uses a chunk in which epoch, and who seals it. */
 @CheckReturnValue
 @NullMarked
 package org.keelfs.layout;

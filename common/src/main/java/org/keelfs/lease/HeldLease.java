@@ -30,7 +30,7 @@ final class HeldLease {
     /** Whether {@code other} must wait until this lease is returned. */
     boolean conflicts(LeaseSession other, LeaseNeed.Kind needed) {
         if (!session.id.equals(other.id)) {
-            return needed == LeaseNeed.Kind.CLEAR || !mode.isCompatible(needed.mode());
+            return needed == LeaseNeed.Kind.RECALL_OTHERS || !mode.isCompatible(needed.mode());
         }
         // A recalled lease cannot be upgraded.
         return needed == LeaseNeed.Kind.WRITE && recallKeep != null;

@@ -12,7 +12,8 @@ public interface LeaseEffects extends RecallEffects {
     /**
      * The request may continue.
      *
-     * @param leases one for each need of the request, in the same order; mode NONE for CLEAR
+     * @param leases one for each need of the request, in the same order; mode NONE for
+     *     RECALL_OTHERS
      */
     void granted(long token, List<LeaseState> leases);
 

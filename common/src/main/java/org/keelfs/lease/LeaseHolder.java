@@ -16,7 +16,7 @@ public final class LeaseHolder {
     private enum Phase {
         HELD,
         /** Recalled, but still used as if it were not. */
-        LAST_TURN,
+        LAST_TIME_SLICE,
         RECALLED,
         CLOSING
     }
@@ -72,7 +72,7 @@ public final class LeaseHolder {
     }
 
     private boolean takesCalls() {
-        return phase == Phase.HELD || phase == Phase.LAST_TURN;
+        return phase == Phase.HELD || phase == Phase.LAST_TIME_SLICE;
     }
 
     /** Whether programs may see state that is cached under {@code needed}. */
@@ -147,7 +147,7 @@ public final class LeaseHolder {
      *     with the grant
      */
     public boolean onGrant(LeaseMode granted, long grantGeneration) {
-        if (phase == Phase.LAST_TURN) {
+        if (phase == Phase.LAST_TIME_SLICE) {
             return grantGeneration == generation && granted == mode;
         }
         if (phase != Phase.HELD || grantGeneration < generation) {
@@ -199,20 +199,22 @@ public final class LeaseHolder {
         ioWhileRecalled = 0;
     }
 
-    /** Programs may go on with the lease until {@link #endTurn}. Only right after its recall. */
-    public void beginLastTurn() {
-        Invariant.check(phase == Phase.RECALLED, "a last turn without a recall");
-        phase = Phase.LAST_TURN;
+    /**
+     * Programs may go on with the lease until {@link #endTimeSlice}. Only right after its recall.
+     */
+    public void beginLastTimeSlice() {
+        Invariant.check(phase == Phase.RECALLED, "a last time slice without a recall");
+        phase = Phase.LAST_TIME_SLICE;
     }
 
-    /** Whether {@link #beginLastTurn} is in force. */
-    public boolean isInLastTurn() {
-        return phase == Phase.LAST_TURN;
+    /** Whether {@link #beginLastTimeSlice} is in effect. */
+    public boolean isInLastTimeSlice() {
+        return phase == Phase.LAST_TIME_SLICE;
     }
 
-    /** Ends the last turn, if there is one. From now on the lease accepts no new calls. */
-    public void endTurn() {
-        phase = isInLastTurn() ? Phase.RECALLED : phase;
+    /** Ends the last time slice, if there is one. From now on the lease accepts no new calls. */
+    public void endTimeSlice() {
+        phase = isInLastTimeSlice() ? Phase.RECALLED : phase;
     }
 
     /** The kernel's caches are empty. From now on the lease accepts no new use. */

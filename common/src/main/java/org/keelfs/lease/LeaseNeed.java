@@ -9,18 +9,18 @@ public record LeaseNeed(InodeId inode, Kind kind) {
         READ,
         WRITE,
         /** No other session has a lease while a command is applied. The session gets no lease. */
-        CLEAR,
+        RECALL_OTHERS,
         /** The same, but other sessions may keep READ: they need not see the change. */
-        UNSEEN;
+        RECALL_WRITER;
 
         /** Whether a command has this need. Other sessions get no lease until it is applied. */
         boolean isCommand() {
-            return this == CLEAR || this == UNSEEN;
+            return this == RECALL_OTHERS || this == RECALL_WRITER;
         }
 
         /** The mode with whose holders this need conflicts as little or as much. */
         LeaseMode mode() {
-            return this == READ || this == UNSEEN ? LeaseMode.READ : LeaseMode.WRITE;
+            return this == READ || this == RECALL_WRITER ? LeaseMode.READ : LeaseMode.WRITE;
         }
     }
 
@@ -33,10 +33,10 @@ public record LeaseNeed(InodeId inode, Kind kind) {
     }
 
     public static LeaseNeed unseen(InodeId inode) {
-        return new LeaseNeed(inode, Kind.UNSEEN);
+        return new LeaseNeed(inode, Kind.RECALL_WRITER);
     }
 
     public static LeaseNeed clear(InodeId inode) {
-        return new LeaseNeed(inode, Kind.CLEAR);
+        return new LeaseNeed(inode, Kind.RECALL_OTHERS);
     }
 }

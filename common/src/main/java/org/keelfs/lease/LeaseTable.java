@@ -201,7 +201,7 @@ public final class LeaseTable {
      * A request for leases, or a command. The table answers with granted or refused, now or later.
      *
      * @param token the driver's number for the request, not in use
-     * @param needs at most one for each inode; all of them CLEAR (a command), or none
+     * @param needs at most one for each inode; all of them RECALL_OTHERS (a command), or none
      * @param answeredBefore whether the server answered this command before its restart, and the
      *     session sends it again. Such a command passes at once, because other sessions got their
      *     leases after it.

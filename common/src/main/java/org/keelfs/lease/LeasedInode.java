@@ -58,9 +58,9 @@ final class LeasedInode {
         }
         return switch (kind) {
             // During a recall the mount cannot keep a new grant, but can use the answer once.
-            case READ, UNSEEN -> true;
+            case READ, RECALL_WRITER -> true;
             case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
-            case CLEAR -> own.mode == LeaseMode.WRITE;
+            case RECALL_OTHERS -> own.mode == LeaseMode.WRITE;
         };
     }
 

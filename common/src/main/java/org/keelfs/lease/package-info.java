@@ -1,4 +1,4 @@
-/** Lease machines: the table of the server, the holder of the client. */
+/** Lease state machines: the table of the server, the holder of the client. */
 @CheckReturnValue
 @NullMarked
 package org.keelfs.lease;

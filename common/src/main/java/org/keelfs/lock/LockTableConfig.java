@@ -16,7 +16,7 @@ public record LockTableConfig(
     /** Ranges of one session on one inode: 400 KiB in a message. */
     public static final int RANGES_MAX = 10_000;
 
-    /** For a cluster of machines. Locks get a fifth of the server's heap. */
+    /** For a cluster of state machines. Locks get a fifth of the server's heap. */
     public static LockTableConfig forHeap(long heapBytes) {
         return new LockTableConfig(2_000_000_000L, RANGES_MAX, 8_192, heapBytes / 5);
     }

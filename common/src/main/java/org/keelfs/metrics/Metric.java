@@ -17,7 +17,7 @@ public enum Metric {
     RPC_BYTES("keelfs_rpc_bytes", "Bytes of frames", "kind"),
     BUFFER_USED("keelfs_buffer_used_bytes", "Blocks of a buffer pool in use", "pool"),
     BUFFER_BUDGET("keelfs_buffer_budget_bytes", "Limit of a buffer pool", "pool"),
-    STORE_SYNC("keelfs_store_sync_seconds", "Time to write and force one part of the node's log"),
+    STORE_SYNC("keelfs_store_sync_seconds", "Time to write and sync one part of the node's log"),
     STORE_APPENDED("keelfs_store_appended_bytes", "Bytes appended to the node's log"),
     STORE_SPACE("keelfs_store_space_bytes", "Space of the store's disk: total and free", "kind"),
     STORE_CHUNKS("keelfs_store_chunks", "Chunks that the store holds"),
@@ -27,7 +27,7 @@ public enum Metric {
             "kind"),
     STORE_REPAIRED(
             "keelfs_store_repaired_sectors",
-            "Damaged sectors that were restored, written again or erased"),
+            "Damaged sectors that were repaired, written again or erased"),
     STORE_DISK_ERRORS("keelfs_store_disk_errors", "Reads that the disk answered with an error"),
     STORE_SCRUBBED(
             "keelfs_store_scrubbed_time",

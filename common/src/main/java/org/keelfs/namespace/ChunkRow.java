@@ -14,16 +14,16 @@ import org.keelfs.register.Hint;
  *
  * @param id never used twice
  * @param inode the file that it was created for
- * @param index its place in that file: offset / chunk size
+ * @param index its position in that file: offset / chunk size
  * @param epoch current epoch
  * @param opened whether the chunk is recorded OPEN in that epoch; otherwise it has to be sealed
  *     first
  * @param createdEpoch its first epoch
  * @param keyId chunk id under which its key was made: additional data of the encryption
  * @param wrappedKey its data key, wrapped by the volume's master key; not to be changed
- * @param replicas the replica set in force
+ * @param replicas the replica set in effect
  * @param membersSince epoch in which that set was committed
- * @param references places in chunk maps, and copies of this chunk that are not recorded OPEN
+ * @param references positions in chunk maps, and copies of this chunk that are not recorded OPEN
  * @param hint for the next seal (R4), or null. Its digest is that of the chunk's contents, so it is
  *     kept until the chunk gets a writer
  * @param lastWriter session that got the last layout for writing, 0 for none
@@ -135,7 +135,7 @@ public record ChunkRow(
 
     /**
      * The chunk where its replicas were found after a restore: in a fresh epoch, and not open. A
-     * mute member stays mute, because {@link #membersSince} stays.
+     * non-voting member stays non-voting, because {@link #membersSince} stays.
      */
     public ChunkRow foundAt(ReplicaSet set, long freshEpoch) {
         return with(freshEpoch, false, set, membersSince, references, null, 0, exposed);
@@ -158,8 +158,8 @@ public record ChunkRow(
     }
 
     /** The chunk now belongs to this file alone, perhaps not the file that it was created for. */
-    public ChunkRow movedTo(InodeId file, long place) {
-        return at(file, place, references, frozenEpoch, origin, copies);
+    public ChunkRow movedTo(InodeId file, long position) {
+        return at(file, position, references, frozenEpoch, origin, copies);
     }
 
     /**
@@ -182,13 +182,14 @@ public record ChunkRow(
         return origin == null && copies == 0;
     }
 
-    /** A copy of this frozen chunk for one of its places, in the epoch of the next writer. */
-    public ChunkRow copy(ChunkId copyId, InodeId file, long place, long created, long in, long by) {
+    /** A copy of this frozen chunk for one of its positions, in the epoch of the next writer. */
+    public ChunkRow copy(
+            ChunkId copyId, InodeId file, long position, long created, long in, long by) {
         Invariant.check(isFrozen() && created < in, "%s is copied to %s", id, copyId);
         return new ChunkRow(
                 copyId,
                 file,
-                place,
+                position,
                 in,
                 false,
                 created,
@@ -207,7 +208,7 @@ public record ChunkRow(
 
     private ChunkRow at(
             InodeId file,
-            long place,
+            long position,
             int count,
             long frozenIn,
             @Nullable ChunkId from,
@@ -215,7 +216,7 @@ public record ChunkRow(
         return new ChunkRow(
                 id,
                 file,
-                place,
+                position,
                 epoch,
                 opened,
                 createdEpoch,

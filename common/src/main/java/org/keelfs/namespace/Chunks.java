@@ -4,7 +4,7 @@ import org.keelfs.base.InvariantViolation;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 
-/** Chunk maps: fills and empties places, and counts references. */
+/** Chunk maps: fills and empties positions, and counts references. */
 public final class Chunks {
     private Chunks() {}
 
@@ -18,18 +18,18 @@ public final class Chunks {
 
     /** Puts a new chunk in its place. An unfinished removal may have left another chunk there. */
     public static void add(NamespaceTables tables, ChunkRow chunk) {
-        ChunkPlace left = tables.placeAt(chunk.inode(), chunk.index());
+        ChunkMapEntry left = tables.mapEntryAt(chunk.inode(), chunk.index());
         if (left != null && tables.chunkAt(chunk.inode(), chunk.index()) == null) {
-            dropPlace(tables, chunk.inode(), left);
+            dropMapEntry(tables, chunk.inode(), left);
         }
         tables.putChunk(chunk);
         tables.putChunkAt(chunk.inode(), chunk.index(), chunk.id());
         tables.addTo(Counter.LIVE_CHUNKS, 1);
     }
 
-    static void dropPlace(NamespaceTables tables, InodeId inode, ChunkPlace place) {
-        tables.deleteChunkAt(inode, place.index());
-        release(tables, place.chunk());
+    static void dropMapEntry(NamespaceTables tables, InodeId inode, ChunkMapEntry position) {
+        tables.deleteChunkAt(inode, position.index());
+        release(tables, position.chunk());
     }
 
     /**

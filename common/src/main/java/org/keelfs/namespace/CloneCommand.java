@@ -120,12 +120,12 @@ public record CloneCommand(
     }
 
     private void replace(NamespaceTables tables, long index, @Nullable ChunkId chunk) {
-        ChunkPlace old = tables.placeAt(target, index);
+        ChunkMapEntry old = tables.mapEntryAt(target, index);
         if (chunk != null) {
             tables.putChunk(Chunks.chunkOrThrow(tables, chunk).frozen());
         }
         if (old != null) {
-            Chunks.dropPlace(tables, target, old);
+            Chunks.dropMapEntry(tables, target, old);
         }
         if (chunk != null) {
             tables.putChunkAt(target, index, chunk);

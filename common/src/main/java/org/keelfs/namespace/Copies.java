@@ -3,13 +3,13 @@ package org.keelfs.namespace;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 
-/** Copies of frozen chunks in the tables. A copy is made when one of the places is written. */
+/** Copies of frozen chunks in the tables. A copy is made when one of the positions is written. */
 public final class Copies {
     private Copies() {}
 
     /**
-     * Puts a copy in the place of a frozen chunk. The copy takes over the reference of the place.
-     * So the frozen chunk has no writer before the copy is OPEN.
+     * Puts a copy in the position of a frozen chunk. The copy takes over the reference of the
+     * position. So the frozen chunk has no writer before the copy is OPEN.
      */
     public static void put(NamespaceTables tables, ChunkRow copy) {
         Chunks.add(tables, copy);

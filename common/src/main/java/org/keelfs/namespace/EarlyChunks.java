@@ -14,8 +14,8 @@ import org.keelfs.model.SessionId;
  * of the session removes the pin and the chunks ({@link Orphans}).
  */
 public final class EarlyChunks {
-    /** Places that a command reads. A file with more of them gets the highest trim bound. */
-    private static final int PLACES_MAX = 1_024;
+    /** Positions that a command reads. A file with more of them gets the highest trim bound. */
+    private static final int POSITIONS_MAX = 1_024;
 
     private EarlyChunks() {}
 
@@ -40,15 +40,16 @@ public final class EarlyChunks {
             return;
         }
         tables.deletePin(created.id(), session);
-        List<ChunkPlace> places = tables.placesFrom(created.id(), 0, PLACES_MAX);
+        List<ChunkMapEntry> positions = tables.chunkMapFrom(created.id(), 0, POSITIONS_MAX);
         if (!created.attributes().isRegular()) {
             Removals.removeChunks(tables, created.id(), 0);
-        } else if (!places.isEmpty()) {
+        } else if (!positions.isEmpty()) {
             long bound =
-                    places.size() == PLACES_MAX
+                    positions.size() == POSITIONS_MAX
                             ? FileSize.MAX_BYTES
                             : FileSize.chunkEnd(
-                                    places.getLast().index(), Chunks.chunkBytes(tables, created));
+                                    positions.getLast().index(),
+                                    Chunks.chunkBytes(tables, created));
             var _ = InodeEdit.of(created).trimBound(bound).putUnseen(tables);
         }
     }

@@ -46,38 +46,40 @@ public interface NamespaceTables {
     void deleteXattr(InodeId inode, Name name);
 
     // ---- chunk map, by (inode, index)
-    /** The stored place. An unfinished removal may cover it; see {@link #chunkAt}. */
-    @Nullable ChunkPlace placeAt(InodeId inode, long index);
+    /** The stored position. An unfinished removal may cover it; see {@link #chunkAt}. */
+    @Nullable ChunkMapEntry mapEntryAt(InodeId inode, long index);
 
-    /** Stored places from this index on, at most {@code limit}; see {@link #present}. */
-    List<ChunkPlace> placesFrom(InodeId inode, long firstIndex, int limit);
+    /** Stored positions from this index on, at most {@code limit}; see {@link #present}. */
+    List<ChunkMapEntry> chunkMapFrom(InodeId inode, long firstIndex, int limit);
 
-    void putPlace(InodeId inode, ChunkPlace place);
+    void putMapEntry(InodeId inode, ChunkMapEntry position);
 
     void deleteChunkAt(InodeId inode, long index);
 
     /** The chunk at this index of the file, or null. */
     default @Nullable ChunkId chunkAt(InodeId inode, long index) {
-        ChunkPlace place = placeAt(inode, index);
-        return place == null || present(inode, List.of(place)).isEmpty() ? null : place.chunk();
+        ChunkMapEntry position = mapEntryAt(inode, index);
+        return position == null || present(inode, List.of(position)).isEmpty()
+                ? null
+                : position.chunk();
     }
 
-    /** Chunks of the file among the first {@code limit} stored places from this index on. */
-    default List<ChunkPlace> chunksFrom(InodeId inode, long firstIndex, int limit) {
-        return present(inode, placesFrom(inode, firstIndex, limit));
+    /** Chunks of the file among the first {@code limit} stored positions from this index on. */
+    default List<ChunkMapEntry> chunksFrom(InodeId inode, long firstIndex, int limit) {
+        return present(inode, chunkMapFrom(inode, firstIndex, limit));
     }
 
-    /** The places that no removal covers. */
-    default List<ChunkPlace> present(InodeId inode, List<ChunkPlace> places) {
-        RemovalRow removal = places.isEmpty() ? null : removal(inode);
+    /** The positions that no removal covers. */
+    default List<ChunkMapEntry> present(InodeId inode, List<ChunkMapEntry> positions) {
+        RemovalRow removal = positions.isEmpty() ? null : removal(inode);
         return removal == null
-                ? places
-                : places.stream().filter(place -> !removal.covers(place)).toList();
+                ? positions
+                : positions.stream().filter(position -> !removal.covers(position)).toList();
     }
 
-    /** Puts a chunk in a place and replaces the stored one. */
+    /** Puts a chunk in a position and replaces the stored one. */
     default void putChunkAt(InodeId inode, long index, ChunkId chunk) {
-        putPlace(inode, new ChunkPlace(index, chunk, counter(Counter.REMOVAL)));
+        putMapEntry(inode, new ChunkMapEntry(index, chunk, counter(Counter.REMOVAL)));
     }
 
     // ---- removals under way

@@ -2,7 +2,7 @@ package org.keelfs.namespace;
 
 import java.util.List;
 import org.keelfs.model.NodeId;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 
 /**
  * A storage node as it last registered. Only its own registrations and its removal change the row.
@@ -17,11 +17,11 @@ import org.keelfs.register.Muteness;
  * @param lastStart random id of the start that registered last
  * @param registration number drawn for its last registration, greater each time
  * @param logEnd the greatest end of its durable log that it reported since then
- * @param mute the chunks for which the store has no vote (R12)
+ * @param nonVoting the chunks for which the store has no vote (R12)
  * @param replaced stores that a copy has replaced, the latest last
  * @param draining an administrator wants it empty, or its disk fails: its chunks move to other
  *     nodes
- * @param machine what fails together with the node inside of its rack; empty: a machine of its own
+ * @param hostname what fails together with the node inside of its rack; empty: a host of its own
  * @param replacement the node that gets these chunks, if possible; 0 for any
  * @param maintainedUntilMs while it is silent before this time, its chunks stay; milliseconds since
  *     1970
@@ -37,10 +37,10 @@ public record NodeRow(
         long lastStart,
         long registration,
         long logEnd,
-        Muteness mute,
+        NonVoting nonVoting,
         List<Replaced> replaced,
         boolean draining,
-        String machine,
+        String hostname,
         int replacement,
         long maintainedUntilMs) {
     /**
@@ -49,7 +49,7 @@ public record NodeRow(
      *
      * @param epoch in which the other copy registered
      */
-    public record Replaced(long lastStart, long logEnd, Muteness mute, long epoch) {}
+    public record Replaced(long lastStart, long logEnd, NonVoting nonVoting, long epoch) {}
 
     /** The node reported a longer log. */
     public NodeRow withLogEnd(long end) {
@@ -91,10 +91,10 @@ public record NodeRow(
                 lastStart,
                 registration,
                 newLogEnd,
-                mute,
+                nonVoting,
                 replaced,
                 newDraining,
-                machine,
+                hostname,
                 newReplacement,
                 newMaintainedUntilMs);
     }

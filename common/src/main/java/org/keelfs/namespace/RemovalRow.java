@@ -5,7 +5,7 @@ import java.util.List;
 import org.keelfs.model.InodeId;
 
 /**
- * An unfinished removal. One command does not remove many places of a chunk map. The rest stays
+ * An unfinished removal. One command does not remove many positions of a chunk map. The rest stays
  * stored but counts as absent, and the metadata server removes it in steps ({@link Removals}).
  *
  * @param inode the file, which may not exist any more
@@ -17,18 +17,18 @@ public record RemovalRow(InodeId inode, long next, List<Cut> cuts) {
      * One truncation.
      *
      * @param firstIndex first removed chunk index
-     * @param number of {@link Counter#REMOVAL}: places filled under a lower number are removed
+     * @param number of {@link Counter#REMOVAL}: positions filled under a lower number are removed
      */
     public record Cut(long firstIndex, long number) {}
 
-    /** Whether this place counts as absent. */
-    public boolean covers(ChunkPlace place) {
+    /** Whether this position counts as absent. */
+    public boolean covers(ChunkMapEntry position) {
         long number = 0;
         for (Cut cut : cuts) {
-            // The last cut that reaches the place has the greatest number.
-            number = cut.firstIndex() <= place.index() ? cut.number() : number;
+            // The last cut that reaches the position has the greatest number.
+            number = cut.firstIndex() <= position.index() ? cut.number() : number;
         }
-        return place.filled() < number;
+        return position.filled() < number;
     }
 
     /** Adds another truncation. Its number is the greatest. */
@@ -39,7 +39,7 @@ public record RemovalRow(InodeId inode, long next, List<Cut> cuts) {
         return new RemovalRow(inode, next, all).withNext(Math.min(next, cut.firstIndex()));
     }
 
-    /** Drops the cuts that reach only places in front of this index. */
+    /** Drops the cuts that reach only positions in front of this index. */
     RemovalRow withNext(long index) {
         int first = 0;
         while (first + 1 < cuts.size() && cuts.get(first + 1).firstIndex() <= index) {

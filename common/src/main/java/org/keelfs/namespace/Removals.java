@@ -19,11 +19,11 @@ public final class Removals {
 
     /** Removes all chunks from this index on. */
     static void removeChunks(NamespaceTables tables, InodeId inode, long firstIndex) {
-        List<ChunkPlace> places = tables.placesFrom(inode, firstIndex, AT_ONCE + 1);
-        if (places.size() > AT_ONCE) {
+        List<ChunkMapEntry> positions = tables.chunkMapFrom(inode, firstIndex, AT_ONCE + 1);
+        if (positions.size() > AT_ONCE) {
             cut(tables, inode, firstIndex);
         } else {
-            places.forEach(place -> Chunks.dropPlace(tables, inode, place));
+            positions.forEach(position -> Chunks.dropMapEntry(tables, inode, position));
         }
     }
 
@@ -76,15 +76,15 @@ public final class Removals {
     private static int remove(Tables tables, RemovalRow row, int limit) {
         InodeId inode = row.inode();
         int xattrs = tables.inode(inode) == null ? removeXattrs(tables, inode, limit) : 0;
-        List<ChunkPlace> places = tables.placesFrom(inode, row.next(), limit - xattrs);
-        for (ChunkPlace place : places) {
-            if (row.covers(place)) {
-                Chunks.dropPlace(tables, inode, place);
+        List<ChunkMapEntry> positions = tables.chunkMapFrom(inode, row.next(), limit - xattrs);
+        for (ChunkMapEntry position : positions) {
+            if (row.covers(position)) {
+                Chunks.dropMapEntry(tables, inode, position);
             }
         }
-        if (!places.isEmpty()) {
-            tables.putRemoval(row.withNext(places.getLast().index() + 1));
+        if (!positions.isEmpty()) {
+            tables.putRemoval(row.withNext(positions.getLast().index() + 1));
         }
-        return xattrs + places.size();
+        return xattrs + positions.size();
     }
 }

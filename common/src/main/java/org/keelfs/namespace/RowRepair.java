@@ -85,7 +85,7 @@ public sealed interface RowRepair {
             boolean empty =
                     row.attributes().isRegular()
                             && row.attributes().size() == 0
-                            && tables.placesFrom(inode, 0, 1).isEmpty();
+                            && tables.chunkMapFrom(inode, 0, 1).isEmpty();
             if (empty || row.attributes().linkCount() == 0) {
                 InodeEdit edit = InodeEdit.of(row);
                 edit.attributes = edit.attributes.withLinkCount(0);
@@ -152,7 +152,7 @@ public sealed interface RowRepair {
      * Sets the number of references of a chunk.
      *
      * @param found the number that was checked
-     * @param count the number of places and copies that refer to it, at least 1
+     * @param count the number of positions and copies that refer to it, at least 1
      */
     record References(ChunkId chunk, int found, int count) implements RowRepair {
         @Override

@@ -1,4 +1,4 @@
-/** Ports for callers without a certificate: machines that join, browsers, Prometheus. */
+/** Ports for callers without a certificate: hosts that join, browsers, Prometheus. */
 @NullMarked
 package org.keelfs.port;
 

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for what a machine may lack just after its boot: the right time, and its address. Neither
- * is a reason to end a process.
+ * Waits for what a host may lack just after its boot: the right time, and its address. Neither is a
+ * reason to end a process.
  */
 public final class BootWaits {
     private static final Logger LOG = LoggerFactory.getLogger(BootWaits.class);
@@ -34,7 +34,7 @@ public final class BootWaits {
                     DaemonProcess.alive();
                 };
         awaitClock(cert, meanwhile);
-        await(() -> isOwnAddress(host) ? null : "this machine has no address " + host, meanwhile);
+        await(() -> isOwnAddress(host) ? null : "this host has no address " + host, meanwhile);
     }
 
     /** Returns when the clock has reached the first moment of the certificate. */

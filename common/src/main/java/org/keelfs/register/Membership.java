@@ -7,7 +7,8 @@ import org.keelfs.model.ChunkId;
  * The node's part in a chunk, from the verified capability of a request (rule R11).
  *
  * @param member whether this node belongs to the chunk's replica set
- * @param since epoch in which that set was committed; a node that lost data later is mute (R12)
+ * @param since epoch in which that set was committed; a node that lost data later is non-voting
+ *     (R12)
  * @param createdEpoch the epoch in which the chunk was created, if the request's epoch is that one:
  *     then a WRITE needs no seal; 0 otherwise
  * @param origin the origin of a copy that is not known to be OPEN yet; null otherwise

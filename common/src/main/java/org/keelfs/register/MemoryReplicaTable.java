@@ -19,7 +19,7 @@ public final class MemoryReplicaTable implements ReplicaTable {
     private final Map<ChunkId, Chunk> chunks = new LinkedHashMap<>();
     private long floor;
     private long floorPosition;
-    private Muteness muteness = Muteness.NONE;
+    private NonVoting nonVoting = NonVoting.NONE;
 
     private static final class Chunk {
         ReplicaState state = ReplicaState.UNKNOWN;
@@ -146,14 +146,14 @@ public final class MemoryReplicaTable implements ReplicaTable {
         return floor;
     }
 
-    /** The node has lost data: it is mute (R12). */
-    public void mute(Muteness mute) {
-        muteness = mute;
+    /** The node has lost data: it is non-voting (R12). */
+    public void setNonVoting(NonVoting nonVoting) {
+        this.nonVoting = nonVoting;
     }
 
     @Override
-    public Muteness muteness() {
-        return muteness;
+    public NonVoting nonVoting() {
+        return nonVoting;
     }
 
     @Override

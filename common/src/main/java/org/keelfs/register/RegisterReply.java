@@ -65,6 +65,6 @@ public sealed interface RegisterReply {
         /** This replica of a copy does not have the contents of its origin yet. */
         UNCOPIED,
         /** This store may lack data of the chunk (R12): only healing gives it a vote again. */
-        MUTE
+        NON_VOTING
     }
 }

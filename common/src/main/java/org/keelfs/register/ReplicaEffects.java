@@ -4,8 +4,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 
 /**
- * The outputs of a replica's machine. The methods only enqueue, and never call the machine. A reply
- * leaves only when the log is durable up to its position (DESIGN, "Registers").
+ * The outputs of a replica's state machine. The methods only enqueue, and never call the state
+ * machine. A reply leaves only when the log is durable up to its position (DESIGN, "Registers").
  *
  * @param <R> the driver's token for one request, handed back with its reply
  */

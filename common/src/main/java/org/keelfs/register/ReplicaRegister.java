@@ -46,8 +46,8 @@ public class ReplicaRegister<R> {
             return;
         }
         var state = table.state(request.chunk());
-        if (isMute(membership) && !mends(request, membership)) {
-            onMute(token, request, state, out);
+        if (isNonVoting(membership) && !heals(request, membership)) {
+            onNonVoting(token, request, state, out);
         } else if (state == null) {
             onUnknown(token, request, membership, out);
         } else if (state.status() != Status.LIVE) {
@@ -68,16 +68,16 @@ public class ReplicaRegister<R> {
      * R12: whether this store may lack what its node acknowledged as a member of this set. Only a
      * commit of the set ends that, so the metadata server knows which copy of a store votes.
      */
-    protected boolean isMute(Membership membership) {
-        return table.muteness().covers(membership.since());
+    protected boolean isNonVoting(Membership membership) {
+        return table.nonVoting().covers(membership.since());
     }
 
     private boolean isOld(ReplicaState state) {
-        return state.sealed() < table.muteness().before();
+        return state.sealed() < table.nonVoting().before();
     }
 
-    /** Healing may read a mute replica and bring it up to date. None of this is a vote. */
-    private static boolean mends(RegisterRequest request, Membership membership) {
+    /** Healing may read a non-voting replica and bring it up to date. None of this is a vote. */
+    private static boolean heals(RegisterRequest request, Membership membership) {
         return membership.heals()
                 && switch (request) {
                     case Stamps _, Fetch _, Stage _, Install _ -> true;
@@ -85,8 +85,11 @@ public class ReplicaRegister<R> {
                 };
     }
 
-    /** A mute replica gives no vote. It ends the epoch of a writer only if it was sealed again. */
-    private void onMute(
+    /**
+     * A non-voting replica gives no vote. It ends the epoch of a writer only if it was sealed
+     * again.
+     */
+    private void onNonVoting(
             R token, RegisterRequest request, @Nullable ReplicaState known, ReplicaEffects<R> out) {
         if (known != null && !isOld(known) && request.epoch() < known.sealed()) {
             out.reply(
@@ -96,7 +99,7 @@ public class ReplicaRegister<R> {
         } else if (request instanceof Read || request instanceof Write) {
             out.reply(token, new RegisterReply.Unsealed(0), 0);
         } else {
-            out.reply(token, new Refused(Reason.MUTE), 0);
+            out.reply(token, new Refused(Reason.NON_VOTING), 0);
         }
     }
 
@@ -142,7 +145,7 @@ public class ReplicaRegister<R> {
         boolean stale = known == null ? request.epoch() <= table.floor() : fenced(request, known);
         return votes
                 && membership.member()
-                && !isMute(membership)
+                && !isNonVoting(membership)
                 && !stale
                 && lacksOrigin(membership, known == null ? ReplicaState.UNKNOWN : known);
     }
@@ -209,26 +212,26 @@ public class ReplicaRegister<R> {
      *
      * @return the number of sectors that got their bytes back
      */
-    public int onRestore(ChunkId chunk, List<ValueRun> values, ReplicaEffects<R> out) {
+    public int onRepair(ChunkId chunk, List<ValueRun> values, ReplicaEffects<R> out) {
         var state = table.state(chunk);
         if (state == null || state.status() != Status.LIVE) {
             return 0;
         }
-        var restored = new ArrayList<ValueRun>();
+        var repaired = new ArrayList<ValueRun>();
         for (ValueRun value : values) {
             for (StampRun there : table.stamps(chunk, value.run())) {
                 if (!value.isHole()
                         && !there.hole()
                         && there.timestamp().equals(value.timestamp())
                         && table.damaged(chunk, there.run())) {
-                    restored.add(value.within(there.run()));
+                    repaired.add(value.within(there.run()));
                 }
             }
         }
-        if (!restored.isEmpty()) {
-            append(new ReplicaRecord.Put(chunk, state, restored), out);
+        if (!repaired.isEmpty()) {
+            append(new ReplicaRecord.Put(chunk, state, repaired), out);
         }
-        return restored.stream().mapToInt(value -> value.run().count()).sum();
+        return repaired.stream().mapToInt(value -> value.run().count()).sum();
     }
 
     /**

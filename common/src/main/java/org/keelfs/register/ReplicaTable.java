@@ -6,9 +6,9 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 
 /**
- * The replica's state as its machine sees it: everything appended so far, durable or not. The store
- * implements it over its index, the simulator in memory. Positions are those of the log: a thing is
- * durable once the log is durable up to its position.
+ * The replica's state as its state machine sees it: everything appended so far, durable or not. The
+ * store implements it over its index, the simulator in memory. Positions are those of the log: a
+ * thing is durable once the log is durable up to its position.
  */
 public interface ReplicaTable {
     /** State of a chunk; null when the node never had it or forgot it. */
@@ -18,7 +18,7 @@ public interface ReplicaTable {
     long floor();
 
     /** The chunks for which this node has no vote (R12), even those that it does not have. */
-    Muteness muteness();
+    NonVoting nonVoting();
 
     /** Timestamps in place in a range, ascending, holes included, cut to the range. */
     List<StampRun> stamps(ChunkId chunk, SectorRun range);

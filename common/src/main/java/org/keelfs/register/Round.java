@@ -3,9 +3,9 @@ package org.keelfs.register;
 import org.keelfs.model.NodeId;
 
 /**
- * One exchange with a replica set as a machine: it sends, waits, sends again, and finishes exactly
- * once. Confined to the thread or lock of its chunk. Times are monotonic nanoseconds given by the
- * driver.
+ * One exchange with a replica set as a state machine: it sends, waits, sends again, and finishes
+ * exactly once. Confined to the thread or lock of its chunk. Times are monotonic nanoseconds given
+ * by the driver.
  *
  * @param <O> its outcome
  */

@@ -9,8 +9,8 @@ import org.keelfs.model.ReplicaSet;
  * The chunk, replicas and time limits of one seal.
  *
  * @param grant its set is the new one if the replica set changes (R9)
- * @param voters the set in force, a majority of which promises
- * @param whole members that have to be sealed beyond a majority, to mend them
+ * @param voters the set in effect, a majority of which promises
+ * @param whole members that have to be sealed beyond a majority, to heal them
  * @param hint of the last writer (R4), or null
  */
 public record SealPlan(
@@ -19,7 +19,7 @@ public record SealPlan(
         List<NodeId> whole,
         @Nullable Hint hint,
         RoundTimes times) {
-    /** A seal that mends no replica. */
+    /** A seal that heals no replica. */
     public SealPlan(ChunkGrant grant, ReplicaSet voters, @Nullable Hint hint, RoundTimes times) {
         this(grant, voters, List.of(), hint, times);
     }

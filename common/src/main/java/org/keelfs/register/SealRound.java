@@ -30,7 +30,7 @@ public class SealRound extends AskingRound<SealOutcome> {
     private final ChunkGrant grant;
     private final ReplicaSet voters;
 
-    /** Members that have to be sealed, beyond a majority: all that are not in the set in force. */
+    /** Members that have to be sealed, beyond a majority: all that are not in the set in effect. */
     private final List<NodeId> joining;
 
     private final @Nullable Hint hint;
@@ -46,7 +46,7 @@ public class SealRound extends AskingRound<SealOutcome> {
     private static final class Peer {
         RegisterReply.@Nullable Promised promise;
 
-        /** A tombstone, or a damaged or mute copy: no vote. */
+        /** A tombstone, or a damaged or non-voting copy: no vote. */
         boolean empty;
 
         boolean silent;
@@ -110,7 +110,7 @@ public class SealRound extends AskingRound<SealOutcome> {
             }
         }
         Reason refusal = reply instanceof RegisterReply.Refused(var reason) ? reason : null;
-        if (refusal == Reason.MUTE && request instanceof RegisterRequest.Promise) {
+        if (refusal == Reason.NON_VOTING && request instanceof RegisterRequest.Promise) {
             // The replica keeps its sectors. A healer may ask for them, and bring the difference.
             peer.empty |= requests().take(from, request);
             advance(nowNs, out);

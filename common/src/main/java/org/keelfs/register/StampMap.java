@@ -11,7 +11,7 @@ import org.keelfs.model.Timestamp;
 
 /**
  * Timestamps of the sectors of one chunk, by run: disjoint, ascending, neighbours of equal
- * timestamp merged. Confined to the machine that owns it.
+ * timestamp merged. Confined to the state machine that owns it.
  */
 public final class StampMap {
     private final TreeMap<Integer, StampRun> runs = new TreeMap<>();

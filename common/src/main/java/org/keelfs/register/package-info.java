@@ -1,5 +1,5 @@
 /**
- * Quorum registers as pure machines (DESIGN, "Registers" and "Rules").
+ * Quorum registers as pure state machines (DESIGN, "Registers" and "Rules").
  *
  * <p><b>How a driver runs a {@link org.keelfs.register.Round}.</b> One lock or thread per chunk
  * owns the chunk's {@link org.keelfs.register.ChunkSession} and all its rounds. Call {@code start};

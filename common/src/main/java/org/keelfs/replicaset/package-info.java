@@ -1,4 +1,4 @@
-/** Machines that change a replica set or bring a replica up to date. */
+/** State machines that change a replica set or bring a replica up to date. */
 @CheckReturnValue
 @NullMarked
 package org.keelfs.replicaset;

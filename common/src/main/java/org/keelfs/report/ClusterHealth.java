@@ -144,11 +144,11 @@ public record ClusterHealth(StatusReply status) {
                                             : " on the nodes that answer");
             all.add(new Concern("lost-sectors", text, Duration.ZERO));
         }
-        if (status.getMuteChunks() > 0) {
+        if (status.getNonVotingChunks() > 0) {
             String text =
                     ("%,d chunks cannot be read, because stores are older copies: start the newer stores, or run keelfs fsck --repair --from-one-replica")
-                            .formatted(status.getMuteChunks());
-            all.add(new Concern("mute", text, Duration.ofMinutes(1)));
+                            .formatted(status.getNonVotingChunks());
+            all.add(new Concern("non-voting", text, Duration.ofMinutes(1)));
         }
         if (!isReplicated()) {
             all.add(new Concern("replicas", replicas(), Duration.ofMinutes(10)));
@@ -169,7 +169,7 @@ public record ClusterHealth(StatusReply status) {
             addClock(all, place, mount.getClockAheadMs());
             addCertificate(all, place, mount.getCertificateUntilMs());
         }
-        addShared(all, status.getSharedMachineChunks(), "on one machine");
+        addShared(all, status.getSharedHostChunks(), "on one host");
         addShared(all, status.getSharedRackChunks(), "in one rack");
         if (status.getHealingPaused()) {
             all.add(

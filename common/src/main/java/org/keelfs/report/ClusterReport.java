@@ -56,7 +56,7 @@ public record ClusterReport(
      * @param diskErrors reads that failed since the start of the node
      * @param damagedSectors that wait for their repair
      * @param repairedSectors since the start of the node
-     * @param syncP99Ms time in which 99 of 100 writes were forced to its disk lately
+     * @param syncP99Ms time in which 99 of 100 writes were synced to its disk lately
      * @param lastScrubMs when all sectors had been read, milliseconds since 1970; 0: not yet
      */
     public record Node(

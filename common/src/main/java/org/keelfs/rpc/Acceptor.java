@@ -30,7 +30,7 @@ final class Acceptor {
         this.strangers = new Strangers<>(transport.budgets().strangersMax());
     }
 
-    Greeting greetingOf(Channel channel) {
+    Handshake handshakeOf(Channel channel) {
         connections.add(channel);
         Channel displaced = strangers.add(channel, hostOf(channel));
         if (displaced != null) {
@@ -46,11 +46,11 @@ final class Acceptor {
         if (closed) {
             var _ = channel.close();
         }
-        return new Greeting(
+        return new Handshake(
                 transport.config().connectTimeoutMs(),
                 identity -> admit(channel, identity),
                 (_, identity) -> new Link(transport, channel, identity, authority, handler),
-                new Greeting.Outcome() {
+                new Handshake.Outcome() {
                     @Override
                     public void onUp(Link link) {
                         LOG.debug("{} ({}) connected", link, link.role());

@@ -26,7 +26,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private static final int POOLED_FROM_BYTES = 32 << 10;
 
     /** Longest frame before the peer has greeted. */
-    private static final int GREETING_BYTES_MAX = 16 << 10;
+    private static final int HANDSHAKE_BYTES_MAX = 16 << 10;
 
     /** First memory for a frame that is not complete. */
     private static final int FIRST_BYTES = 64 << 10;
@@ -40,7 +40,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
     private final BufferPool pool;
     private final FairBudget unfinished;
 
-    /** Subject of the peer's certificate, or null before the greeting. */
+    /** Subject of the peer's certificate, or null before the handshake. */
     private @Nullable String peer;
 
     private int lengthBytesSeen;
@@ -61,7 +61,7 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
      *
      * @param onProgress runs a few times a second while a frame arrives slowly
      */
-    void onGreeted(String subject, Runnable onProgress) {
+    void onHandshakeDone(String subject, Runnable onProgress) {
         this.onProgress = onProgress;
         peer = subject;
     }
@@ -133,8 +133,8 @@ final class FrameDecoder extends ChannelInboundHandlerAdapter {
                 lengthBytesSeen++;
             }
             FrameCodec.checkLength(length);
-            if (peer == null && length > GREETING_BYTES_MAX) {
-                throw new GarbledFrameException("a greeting of " + length + " bytes");
+            if (peer == null && length > HANDSHAKE_BYTES_MAX) {
+                throw new GarbledFrameException("a handshake of " + length + " bytes");
             }
             if (in.readableBytes() >= length) {
                 return finish(in.readRetainedSlice(length));

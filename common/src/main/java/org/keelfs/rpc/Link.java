@@ -110,7 +110,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         this.budgets = transport.budgets();
         this.checked = transport.checks(identity.role());
         this.progressOfProcess = transport.progressMark();
-        decoder.onGreeted(identity.subject(), this::onSlowFrame);
+        decoder.onHandshakeDone(identity.subject(), this::onSlowFrame);
         transport.revocations().onUp(this);
     }
 

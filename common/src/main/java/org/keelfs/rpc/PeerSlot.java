@@ -185,12 +185,12 @@ final class PeerSlot {
             onFailure(begun, RpcStatus.UNREACHABLE, "this client is closed");
             return;
         }
-        var greeting =
-                new Greeting(
+        var handshake =
+                new Handshake(
                         config.connectTimeoutMs(),
                         this::refusal,
                         this::linkOf,
-                        new Greeting.Outcome() {
+                        new Handshake.Outcome() {
                             @Override
                             public void onUp(Link up) {
                                 PeerSlot.this.onUp(begun, up);
@@ -201,7 +201,7 @@ final class PeerSlot {
                                 PeerSlot.this.onFailure(begun, status, reason);
                             }
                         });
-        var connect = transport.bootstrap(loop, greeting).connect(address);
+        var connect = transport.bootstrap(loop, handshake).connect(address);
         begun.channel = connect.channel();
         var _ =
                 connect.addListener(

@@ -18,7 +18,7 @@ public interface RpcAuthority {
                                 RENEW,
                                 CLOSE_SESSION,
                                 SUBMIT,
-                                FORCE,
+                                SYNC,
                                 LOOKUP,
                                 GET_INODE,
                                 READ_DIRECTORY,

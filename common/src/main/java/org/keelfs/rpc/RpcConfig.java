@@ -4,7 +4,7 @@ package org.keelfs.rpc;
  * Limits and times of a transport.
  *
  * @param eventLoops threads that move bytes; two are enough for both directions of a busy process
- * @param connectTimeoutMs for TCP, TLS and the greeting together
+ * @param connectTimeoutMs for TCP, TLS and the handshake together
  * @param pingMs a side that sent nothing for this long sends a PING; a peer that was silent for
  *     three times this long is cut off
  * @param requestBytesMax unanswered bytes of sent calls per connection; above it a call ends BUSY
@@ -36,7 +36,7 @@ public record RpcConfig(
     /** With few processors two event loops would mostly wake each other. */
     private static final int LOOPS = Runtime.getRuntime().availableProcessors() < 4 ? 1 : 2;
 
-    /** Good for a cluster of machines. */
+    /** Good for a cluster of hosts. */
     public static final RpcConfig DEFAULT =
             new RpcConfig(
                     LOOPS, 5_000, 3_000, 32 * MIB, 64 * MIB, 128 * MIB, 64 * MIB, 16_384, 50,

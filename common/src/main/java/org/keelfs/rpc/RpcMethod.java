@@ -16,7 +16,7 @@ public enum RpcMethod {
     /** SubmitRequest, SubmitReply. */
     SUBMIT(4),
     /** ForceRequest, ForceReply. */
-    FORCE(5),
+    SYNC(5),
     /** LookupRequest, LookupReply. */
     LOOKUP(6),
     /** GetInodeRequest, GetInodeReply. */

@@ -304,7 +304,7 @@ public final class RpcTransport implements AutoCloseable {
         return group.next();
     }
 
-    Bootstrap bootstrap(EventLoop eventLoop, Greeting greeting) {
+    Bootstrap bootstrap(EventLoop eventLoop, Handshake handshake) {
         return new Bootstrap()
                 .group(eventLoop)
                 .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
@@ -318,12 +318,12 @@ public final class RpcTransport implements AutoCloseable {
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel channel) {
-                                prepare(channel, tls.client().newHandler(allocator), greeting);
+                                prepare(channel, tls.client().newHandler(allocator), handshake);
                             }
                         });
     }
 
-    ServerBootstrap serverBootstrap(Function<Channel, Greeting> greetingOf) {
+    ServerBootstrap serverBootstrap(Function<Channel, Handshake> handshakeOf) {
         Class<? extends ServerChannel> type =
                 Epoll.isAvailable() ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
         return new ServerBootstrap()
@@ -343,13 +343,13 @@ public final class RpcTransport implements AutoCloseable {
                                 prepare(
                                         channel,
                                         tls.server().newHandler(allocator),
-                                        greetingOf.apply(channel));
+                                        handshakeOf.apply(channel));
                             }
                         });
     }
 
-    private void prepare(Channel channel, SslHandler ssl, Greeting greeting) {
-        ssl.setHandshakeTimeoutMillis(0); // The greeting has a deadline, which covers TLS too.
+    private void prepare(Channel channel, SslHandler ssl, Handshake handshake) {
+        ssl.setHandshakeTimeoutMillis(0); // The handshake has a deadline, which covers TLS too.
         ssl.setCloseNotifyFlushTimeoutMillis(config.connectTimeoutMs());
         ssl.setWrapDataSize(WRAP_BYTES);
         var reads =
@@ -359,7 +359,7 @@ public final class RpcTransport implements AutoCloseable {
                         READ_BYTES_MAX);
         channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
         var decoder = new FrameDecoder(receivePool, budgets.unfinishedFrames());
-        channel.pipeline().addLast(decoder.activityHandler(), ssl, decoder, greeting);
+        channel.pipeline().addLast(decoder.activityHandler(), ssl, decoder, handshake);
     }
 
     /**

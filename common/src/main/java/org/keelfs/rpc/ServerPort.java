@@ -17,7 +17,7 @@ final class ServerPort implements RpcServer {
             throws IOException {
         var bound =
                 transport
-                        .serverBootstrap(acceptor::greetingOf)
+                        .serverBootstrap(acceptor::handshakeOf)
                         .bind(address)
                         .awaitUninterruptibly();
         if (!bound.isSuccess()) {

@@ -11,7 +11,7 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
@@ -24,7 +24,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 
 /**
  * Rows as bytes: a format version, then the fields in order, without those of the key. A change of
@@ -137,15 +137,15 @@ final class RowCodec {
     }
 
     /** The chunk, and the number under which it was put there unless it is 0. */
-    static byte[] encode(ChunkPlace place) {
-        return place.filled() == 0
-                ? Keys.of(place.chunk().value())
-                : Keys.of(place.chunk().value(), place.filled());
+    static byte[] encode(ChunkMapEntry position) {
+        return position.filled() == 0
+                ? Keys.of(position.chunk().value())
+                : Keys.of(position.chunk().value(), position.filled());
     }
 
-    static ChunkPlace place(long index, byte[] bytes) {
+    static ChunkMapEntry mapEntry(long index, byte[] bytes) {
         long filled = bytes.length > Long.BYTES ? Keys.longAt(bytes, Long.BYTES) : 0;
-        return new ChunkPlace(index, new ChunkId(Keys.longAt(bytes, 0)), filled);
+        return new ChunkMapEntry(index, new ChunkId(Keys.longAt(bytes, 0)), filled);
     }
 
     static byte[] encode(RemovalRow row) {
@@ -336,13 +336,13 @@ final class RowCodec {
                         .number(row.lastStart())
                         .number(row.registration())
                         .number(row.logEnd());
-        write(out, row.mute()).number(row.replaced().size());
+        write(out, row.nonVoting()).number(row.replaced().size());
         for (NodeRow.Replaced store : row.replaced()) {
-            write(out.number(store.lastStart()).number(store.logEnd()), store.mute())
+            write(out.number(store.lastStart()).number(store.logEnd()), store.nonVoting())
                     .number(store.epoch());
         }
         return out.flag(row.draining())
-                .text(row.machine())
+                .text(row.hostname())
                 .number(row.replacement())
                 .number(row.maintainedUntilMs())
                 .done();
@@ -361,7 +361,7 @@ final class RowCodec {
                 in.number(),
                 in.number(),
                 in.number(),
-                muteness(in),
+                nonVoting(in),
                 replaced(in),
                 in.flag(),
                 in.text(),
@@ -369,18 +369,20 @@ final class RowCodec {
                 in.number());
     }
 
-    private static RowWriter write(RowWriter out, Muteness mute) {
-        return out.number(mute.before()).number(mute.gapFrom()).number(mute.gapUntil());
+    private static RowWriter write(RowWriter out, NonVoting nonVoting) {
+        return out.number(nonVoting.before())
+                .number(nonVoting.gapFrom())
+                .number(nonVoting.gapUntil());
     }
 
-    private static Muteness muteness(RowReader in) {
-        return new Muteness(in.number(), in.number(), in.number());
+    private static NonVoting nonVoting(RowReader in) {
+        return new NonVoting(in.number(), in.number(), in.number());
     }
 
     private static List<NodeRow.Replaced> replaced(RowReader in) {
         var stores = new ArrayList<NodeRow.Replaced>();
         for (int left = in.integer(); left > 0; left--) {
-            stores.add(new NodeRow.Replaced(in.number(), in.number(), muteness(in), in.number()));
+            stores.add(new NodeRow.Replaced(in.number(), in.number(), nonVoting(in), in.number()));
         }
         return List.copyOf(stores);
     }

@@ -9,7 +9,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
@@ -134,24 +134,27 @@ public final class StoredTables implements Tables {
     }
 
     @Override
-    public @Nullable ChunkPlace placeAt(InodeId inode, long index) {
+    public @Nullable ChunkMapEntry mapEntryAt(InodeId inode, long index) {
         byte[] value = keys.get(Family.MAP, Keys.ofChunkAt(inode.value(), index));
-        return value == null ? null : RowCodec.place(index, value);
+        return value == null ? null : RowCodec.mapEntry(index, value);
     }
 
     @Override
-    public List<ChunkPlace> placesFrom(InodeId inode, long firstIndex, int limit) {
+    public List<ChunkMapEntry> chunkMapFrom(InodeId inode, long firstIndex, int limit) {
         return scan(
                 Family.MAP,
                 Keys.of(inode.value()),
                 Keys.ofChunkAt(inode.value(), firstIndex),
                 limit,
-                (key, value) -> RowCodec.place(Keys.chunkIndex(key), value));
+                (key, value) -> RowCodec.mapEntry(Keys.chunkIndex(key), value));
     }
 
     @Override
-    public void putPlace(InodeId inode, ChunkPlace place) {
-        keys.put(Family.MAP, Keys.ofChunkAt(inode.value(), place.index()), RowCodec.encode(place));
+    public void putMapEntry(InodeId inode, ChunkMapEntry entry) {
+        keys.put(
+                Family.MAP,
+                Keys.ofChunkAt(inode.value(), entry.index()),
+                RowCodec.encode(entry));
     }
 
     @Override

@@ -95,13 +95,13 @@ public final class MessageLimits {
     /** Bytes of a path or a detail in a finding of FSCK, each. */
     public static final int FINDING_TEXT_BYTES_MAX = 4_095;
 
-    /** Storage nodes of one machine that join together: one for each disk. */
+    /** Storage nodes of one host that join together: one for each disk. */
     public static final int JOINING_NODES_MAX = 64;
 
     /** Bytes of a certificate or of a request for one. Ours have 600. */
     public static final int CERTIFICATE_BYTES_MAX = 2_048;
 
-    /** Bytes of a volume's password, encrypted for a machine that joins. */
+    /** Bytes of a volume's password, encrypted for a host that joins. */
     public static final int INVITED_PASSWORD_BYTES_MAX = 4_096;
 
     /** Revoked names; up to 80 bytes each. */

@@ -161,14 +161,14 @@ class LeaseHolderTest {
     }
 
     @Test
-    void callsGoOnInTheLastTurnAndNotAfterIt() {
+    void callsGoOnInTheLastTimeSliceAndNotAfterIt() {
         assertTrue(holder.onGrant(LeaseMode.WRITE, 1));
         assertTrue(holder.onRecall(1, LeaseMode.NONE));
-        holder.beginLastTurn();
+        holder.beginLastTimeSlice();
         assertFalse(holder.onRecall(1, LeaseMode.NONE));
         assertTrue(holder.onGrant(LeaseMode.WRITE, 1), "a listing may still be cached");
         assertTrue(holder.tryUse(LeaseMode.WRITE, false));
-        holder.endTurn();
+        holder.endTimeSlice();
         assertFalse(holder.tryUse(LeaseMode.READ, false));
         assertFalse(holder.onGrant(LeaseMode.WRITE, 1));
     }

@@ -528,7 +528,7 @@ class LeaseTableTest {
             LeaseNeed.Kind[] kinds = LeaseNeed.Kind.values();
             boolean command = random.nextInt(3) == 0;
             for (int i = 0; i < count; i++) {
-                var kind = command ? LeaseNeed.Kind.CLEAR : kinds[random.nextInt(2)];
+                var kind = command ? LeaseNeed.Kind.RECALL_OTHERS : kinds[random.nextInt(2)];
                 needs.add(new LeaseNeed(new InodeId(1 + (first + i) % 4), kind));
             }
             waiting.put(++token, session);

@@ -39,7 +39,7 @@ class MetricsEndpointTest {
     }
 
     @Test
-    void otherMachinesCannotAsk() {
+    void otherHostsCannotAsk() {
         assertThrows(
                 IOException.class,
                 () -> {

@@ -26,12 +26,13 @@ import org.keelfs.tables.StoredTables;
 
 /**
  * Random truncations, extensions, clones and deletions of files with many chunks, with steps of
- * their removals in between and crashes that take the end of the log, against a map from places to
- * chunks: a file never shows an old chunk, never loses a new one, and each chunk ends as garbage.
+ * their removals in between and crashes that take the end of the log, against a map from positions
+ * to chunks: a file never shows an old chunk, never loses a new one, and each chunk ends as
+ * garbage.
  */
 class RemovalModelTest {
     private static final int STEPS = 3000;
-    private static final int PLACES = 30;
+    private static final int POSITIONS = 30;
     private static final int FILES = 4;
     private static final int CHUNK_BYTES = 1 << 20;
     private static final int VOLUME = 1;
@@ -56,13 +57,13 @@ class RemovalModelTest {
     private Tables tables = StoredTables.inMemory();
     private Model model = new Model(Map.of());
     private Random random;
-    private int forced;
+    private int synced;
     private InodeId after = START;
     private int removalsSeen;
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-    void placesHoldWhatTheModelSays(long seed) {
+    void positionsHoldWhatTheModelSays(long seed) {
         random = new Random(seed);
         run(
                 t -> {
@@ -70,17 +71,17 @@ class RemovalModelTest {
                     assertTrue(RootDirectory.create(t, VOLUME, 0, 0, 0777, 1).isDirectory());
                 },
                 model);
-        forced = log.size();
+        synced = log.size();
         for (int i = 0; i < STEPS; i++) {
             randomStep();
-            checkPlaces("seed " + seed + " step " + i);
+            checkPositions("seed " + seed + " step " + i);
             removalsSeen += tables.removalsAfter(START, 1).size();
         }
         assertTrue(removalsSeen > STEPS / 4, "removals were under way at " + removalsSeen);
         while (!tables.removalsAfter(START, 1).isEmpty()) {
             step(100);
         }
-        checkPlaces("seed " + seed + " at the end");
+        checkPositions("seed " + seed + " at the end");
         checkChunks();
     }
 
@@ -101,7 +102,7 @@ class RemovalModelTest {
         if (choice < 12) {
             step(1 + random.nextInt(6));
         } else if (choice == 12) {
-            forced = log.size();
+            synced = log.size();
         } else if (choice == 13) {
             crash();
         } else if (entry == null) {
@@ -114,13 +115,13 @@ class RemovalModelTest {
     }
 
     private void change(int choice, String name, InodeId file) {
-        long from = random.nextInt(PLACES);
+        long from = random.nextInt(POSITIONS);
         if (choice < 22) {
-            fill(name, file, from, Math.min(PLACES, from + 1 + random.nextInt(12)));
+            fill(name, file, from, Math.min(POSITIONS, from + 1 + random.nextInt(12)));
         } else if (choice < 26) {
             done(
                     NamespaceFixture.truncate(file, from * CHUNK_BYTES),
-                    model.with(name, places -> places.tailMap(from).clear()));
+                    model.with(name, positions -> positions.tailMap(from).clear()));
         } else if (choice < 28) {
             cloneChunks(name, file, from);
         } else if (choice == 28) {
@@ -136,9 +137,9 @@ class RemovalModelTest {
         after = tables.removalsAfter(after, 1).isEmpty() ? START : after;
     }
 
-    /** The process ends, and the disk has any part of what was not forced. */
+    /** The process ends, and the disk has any part of what was not synced. */
     private void crash() {
-        int kept = forced + random.nextInt(log.size() - forced + 1);
+        int kept = synced + random.nextInt(log.size() - synced + 1);
         log.subList(kept, log.size()).clear();
         tables = StoredTables.inMemory();
         log.forEach(logged -> logged.change().accept(tables));
@@ -163,10 +164,10 @@ class RemovalModelTest {
         Model filled =
                 model.with(
                         name,
-                        places -> {
+                        positions -> {
                             for (long i = from; i < end; i++) {
                                 ChunkId chunk = tables.chunkAt(file, i);
-                                if (places.putIfAbsent(i, chunk) == null) {
+                                if (positions.putIfAbsent(i, chunk) == null) {
                                     assertTrue(chunk.value() > known, "an old chunk at " + i);
                                 }
                             }
@@ -181,14 +182,14 @@ class RemovalModelTest {
         return ChunkRow.created(id, file, index, 1, new byte[0], set, 0);
     }
 
-    /** Part of one file in the place of part of another, or of itself. */
+    /** Part of one file in the position of part of another, or of itself. */
     private void cloneChunks(String name, InodeId file, long to) {
         String source = "f" + random.nextInt(FILES);
         EntryRow entry = tables.entry(InodeId.ROOT, Name.of(source));
         InodeRow row = entry == null ? null : tables.inode(entry.inode());
         long size = row == null ? 0 : row.attributes().size() / CHUNK_BYTES;
-        long from = random.nextInt(PLACES);
-        int count = (int) Math.min(1 + random.nextInt(8), Math.min(size - from, PLACES - to));
+        long from = random.nextInt(POSITIONS);
+        int count = (int) Math.min(1 + random.nextInt(8), Math.min(size - from, POSITIONS - to));
         if (count <= 0 || (source.equals(name) && Math.abs(from - to) < count)) {
             return;
         }
@@ -204,13 +205,13 @@ class RemovalModelTest {
                         entry.inode(), file, from, to, count, (to + count) * CHUNK_BYTES, 0, false),
                 model.with(
                         name,
-                        places -> {
+                        positions -> {
                             for (int i = 0; i < count; i++) {
                                 ChunkId chunk = sources.get(from + i);
                                 if (chunk == null) {
-                                    places.remove(to + i);
+                                    positions.remove(to + i);
                                 } else {
-                                    places.put(to + i, chunk);
+                                    positions.put(to + i, chunk);
                                 }
                             }
                         }));
@@ -218,8 +219,8 @@ class RemovalModelTest {
 
     /** Who writes a frozen chunk gets a copy, which later is OPEN. */
     private void copyFrozen(String name, InodeId file) {
-        for (Map.Entry<Long, ChunkId> place : model.files().get(name).entrySet()) {
-            ChunkRow row = tables.chunk(place.getValue());
+        for (Map.Entry<Long, ChunkId> position : model.files().get(name).entrySet()) {
+            ChunkRow row = tables.chunk(position.getValue());
             if (row.origin() != null) {
                 run(t -> Copies.opened(t, t.chunk(row.id())), model);
                 return;
@@ -230,22 +231,22 @@ class RemovalModelTest {
                         t -> {
                             assertEquals(copy.value(), t.draw(Counter.CHUNK));
                             ChunkRow frozen = t.chunk(row.id());
-                            Copies.put(t, frozen.copy(copy, file, place.getKey(), 2, 3, 0));
+                            Copies.put(t, frozen.copy(copy, file, position.getKey(), 2, 3, 0));
                         },
-                        model.with(name, places -> places.put(place.getKey(), copy)));
+                        model.with(name, positions -> positions.put(position.getKey(), copy)));
                 return;
             }
         }
     }
 
-    private void checkPlaces(String when) {
+    private void checkPositions(String when) {
         model.files()
                 .forEach(
-                        (name, places) -> {
+                        (name, positions) -> {
                             EntryRow entry = tables.entry(InodeId.ROOT, Name.of(name));
-                            for (long i = 0; entry != null && i < PLACES; i++) {
+                            for (long i = 0; entry != null && i < POSITIONS; i++) {
                                 assertEquals(
-                                        places.get(i),
+                                        positions.get(i),
                                         tables.chunkAt(entry.inode(), i),
                                         when + ": " + name + " at " + i);
                             }
@@ -256,8 +257,8 @@ class RemovalModelTest {
     private void checkChunks() {
         var held = new TreeSet<ChunkId>();
         int stored = 0;
-        for (TreeMap<Long, ChunkId> places : model.files().values()) {
-            held.addAll(places.values());
+        for (TreeMap<Long, ChunkId> positions : model.files().values()) {
+            held.addAll(positions.values());
         }
         for (ChunkId chunk : List.copyOf(held)) {
             ChunkId origin = tables.chunk(chunk).origin();
@@ -266,7 +267,7 @@ class RemovalModelTest {
             }
         }
         for (long inode = 1; inode <= tables.counter(Counter.INODE); inode++) {
-            stored += tables.placesFrom(new InodeId(inode), 0, PLACES).size();
+            stored += tables.chunkMapFrom(new InodeId(inode), 0, POSITIONS).size();
         }
         assertEquals(model.files().values().stream().mapToInt(TreeMap::size).sum(), stored);
         assertEquals(held.size(), tables.counter(Counter.LIVE_CHUNKS));

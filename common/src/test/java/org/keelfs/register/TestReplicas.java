@@ -15,8 +15,8 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant.Mode;
 
 /**
- * Real replica machines in memory, and rounds run against them one message at a time. Everything is
- * durable at once; a node is left out by {@link #down}.
+ * Real replica state machines in memory, and rounds run against them one message at a time.
+ * Everything is durable at once; a node is left out by {@link #down}.
  */
 public final class TestReplicas {
     /** What a test calls a chunk. */

@@ -54,10 +54,9 @@ final class ClusterHealthTest {
                 "412 of 90,000 chunks have 2 of 3 replicas, healing at 180.0 MiB/s, done in about"
                         + " 3 min",
                 health().summary());
-        status.setHealingNeeds("one more node on another machine is needed");
+        status.setHealingNeeds("one more node on another host is needed");
         assertTrue(
-                health().summary()
-                        .endsWith("replicas, one more node on another machine is needed"));
+                health().summary().endsWith("replicas, one more node on another host is needed"));
         status.setHealingPaused(true);
         assertTrue(health().summary().contains("replicas, healing is paused"));
         assertFalse(health().isHealthy());

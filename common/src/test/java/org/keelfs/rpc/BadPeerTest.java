@@ -37,8 +37,8 @@ import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FrameCodec;
-import org.keelfs.wire.proto.MetadataProto.ForceRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
 /**
@@ -90,7 +90,7 @@ class BadPeerTest {
 
     @Test
     void aFrameLongerThanAllowedEndsItsConnectionOnly() throws Exception {
-        try (var bad = greeted()) {
+        try (var bad = handshaken()) {
             send(bad, ByteBuffer.allocate(4).putInt(0, FrameCodec.FRAME_BYTES_MAX + 1).array());
             assertEnds(bad);
         }
@@ -100,8 +100,8 @@ class BadPeerTest {
     @Test
     void aClientOfAnotherVersionIsCutOff() throws Exception {
         try (var other = connected()) {
-            assertEquals(Greeting.VERSION, receive(other).getVersion());
-            send(other, hello(Greeting.VERSION - 1));
+            assertEquals(Handshake.VERSION, receive(other).getVersion());
+            send(other, hello(Handshake.VERSION - 1));
             // A connection that is up would get a PING before it ends.
             assertEquals(-1, other.getInputStream().read());
         }
@@ -110,7 +110,7 @@ class BadPeerTest {
 
     @Test
     void aServerOfAnotherVersionIsRefusedWithBothNumbers() throws Exception {
-        int version = Greeting.VERSION - 1;
+        int version = Handshake.VERSION - 1;
         try (var listener =
                 context(metadata)
                         .getServerSocketFactory()
@@ -126,7 +126,10 @@ class BadPeerTest {
                 String line = String.valueOf(refusal.getMessage());
                 assertTrue(
                         line.endsWith(
-                                "it speaks version " + version + ", this side " + Greeting.VERSION),
+                                "it speaks version "
+                                        + version
+                                        + ", this side "
+                                        + Handshake.VERSION),
                         line);
             }
         }
@@ -136,7 +139,7 @@ class BadPeerTest {
     void garbledFramesEndTheirConnectionOnly() throws Exception {
         for (long seed = 0; seed < 20; seed++) {
             var random = new Random(seed);
-            try (var bad = greeted()) {
+            try (var bad = handshaken()) {
                 var noise = new byte[4 + random.nextInt(2, 3_000)];
                 random.nextBytes(noise);
                 ByteBuffer.wrap(noise).putInt(noise.length - 4);
@@ -150,8 +153,8 @@ class BadPeerTest {
     }
 
     @Test
-    void aSecondGreetingEndsTheConnection() throws Exception {
-        try (var bad = greeted()) {
+    void aSecondHandshakeEndsTheConnection() throws Exception {
+        try (var bad = handshaken()) {
             send(bad, frame(RpcHeader.newBuilder().setKind(RpcHeader.Kind.HELLO).build()));
             assertEnds(bad);
         }
@@ -160,8 +163,8 @@ class BadPeerTest {
 
     @Test
     void twoRequestsOfOneIdEndTheConnection() throws Exception {
-        try (var bad = greeted()) {
-            var request = request(RpcMethod.FORCE, 7);
+        try (var bad = handshaken()) {
+            var request = request(RpcMethod.SYNC, 7);
             send(bad, request);
             send(bad, request);
             assertEnds(bad);
@@ -170,7 +173,7 @@ class BadPeerTest {
     }
 
     @Test
-    void withoutAGreetingTheConnectionEnds() throws Exception {
+    void withoutAHandshakeTheConnectionEnds() throws Exception {
         try (var bad = connected()) {
             send(bad, frame(RpcHeader.newBuilder().setKind(RpcHeader.Kind.PING).build()));
             assertEnds(bad);
@@ -189,7 +192,7 @@ class BadPeerTest {
 
     @Test
     void aSilentPeerIsCutOffAndOneThatAnswersPingsIsNot() throws Exception {
-        try (var bad = greeted()) {
+        try (var bad = handshaken()) {
             long before = System.nanoTime();
             assertEnds(bad);
             long tookMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - before);
@@ -206,7 +209,7 @@ class BadPeerTest {
         var dripping = new ArrayList<SSLSocket>();
         try {
             for (int i = 0; i < DRIPPING; i++) {
-                dripping.add(greeted());
+                dripping.add(handshaken());
                 send(dripping.getLast(), length);
             }
             long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
@@ -250,7 +253,7 @@ class BadPeerTest {
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         RpcAuthority.METADATA_SERVER,
                         request -> {
-                            var _ = request.decode(ForceRequest.parser());
+                            var _ = request.decode(SyncRequest.parser());
                             answer(request);
                         });
         good = near.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
@@ -285,10 +288,10 @@ class BadPeerTest {
     @Test
     void oneCertificateGetsHalfOfTheConnections() throws Exception {
         startSmall();
-        try (var _ = greeted();
-                var _ = greeted();
-                var _ = greeted();
-                var _ = greeted()) {
+        try (var _ = handshaken();
+                var _ = handshaken();
+                var _ = handshaken();
+                var _ = handshaken()) {
             // A renewed certificate is the same peer.
             client = authority.issue("bad", Role.CLIENT, List.of());
             try (var fifth = connected()) {
@@ -303,11 +306,11 @@ class BadPeerTest {
     @Test
     void waitingCallsOfOneCertificateHaveALimitOverAllConnections() throws Exception {
         startSmall();
-        try (var one = greeted();
-                var other = greeted()) {
+        try (var one = handshaken();
+                var other = handshaken()) {
             for (int id = 0; id < 1_500; id++) {
-                send(one, request(RpcMethod.FORCE, id));
-                send(other, request(RpcMethod.FORCE, id));
+                send(one, request(RpcMethod.SYNC, id));
+                send(other, request(RpcMethod.SYNC, id));
             }
             await().until(() -> far.budgets().requests().total() == 2 * MIB);
             send(one, request(RpcMethod.STATFS, 1_500));
@@ -326,7 +329,7 @@ class BadPeerTest {
 
     private static void answer(RpcRequest request) {
         switch (request.method()) {
-            case FORCE -> {} // Never answered.
+            case SYNC -> {} // Never answered.
             case LOOKUP ->
                     request.reply(
                             StatfsRequest.getDefaultInstance(),
@@ -337,7 +340,7 @@ class BadPeerTest {
 
     @Test
     void repliesToAPeerThatDoesNotReadAreBoundedByBusy() throws Exception {
-        try (var bad = greeted()) {
+        try (var bad = handshaken()) {
             int requests = 120;
             for (int id = 0; id < requests; id++) {
                 send(bad, request(RpcMethod.LOOKUP, id));
@@ -367,7 +370,7 @@ class BadPeerTest {
 
         var requests = ByteBuffer.allocate(64 << 10);
         long id = 0;
-        try (var bad = greeted()) {
+        try (var bad = handshaken()) {
             bad.setReceiveBufferSize(4 << 10);
             for (int sent = 0; sent < 500 && far.statistics().connections() > 1; sent++) {
                 requests.clear();
@@ -407,9 +410,9 @@ class BadPeerTest {
      * Returns when the server counts the connection. Its HELLO does not show that, because it sends
      * the HELLO first. The reply to a call does.
      */
-    private SSLSocket greeted() throws Exception {
+    private SSLSocket handshaken() throws Exception {
         var socket = connected();
-        send(socket, hello(Greeting.VERSION));
+        send(socket, hello(Handshake.VERSION));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
         send(socket, request(RpcMethod.STATFS, Long.MAX_VALUE));
         while (receive(socket).getKind() != RpcHeader.Kind.REPLY) {

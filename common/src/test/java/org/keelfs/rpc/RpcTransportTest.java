@@ -421,7 +421,7 @@ class RpcTransportTest {
     }
 
     /**
-     * A connection that was refused once failed a later one when its time for a greeting was over.
+     * A connection that was refused once failed a later one when its time for a handshake was over.
      */
     @Test
     void theRestOfARefusedAttemptDoesNotEndTheNextOne() throws Exception {

@@ -15,7 +15,7 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
@@ -26,7 +26,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 
 /** Random rows, there and back. */
 class RowCodecTest {
@@ -188,17 +188,17 @@ class RowCodecTest {
                         any(),
                         any(),
                         any(),
-                        new Muteness(any(), any(), any()),
-                        List.of(new NodeRow.Replaced(any(), any(), Muteness.since(3), any())),
+                        new NonVoting(any(), any(), any()),
+                        List.of(new NodeRow.Replaced(any(), any(), NonVoting.since(3), any())),
                         true,
                         "m1",
                         5,
                         any());
         NodeRow nodeBack = RowCodec.node(node.id(), RowCodec.encode(node));
         assertEquals(node.rack(), nodeBack.rack());
-        assertEquals(node.machine(), nodeBack.machine());
+        assertEquals(node.hostname(), nodeBack.hostname());
         assertEquals(node.port(), nodeBack.port());
-        assertEquals(node.mute(), nodeBack.mute());
+        assertEquals(node.nonVoting(), nodeBack.nonVoting());
         assertEquals(node.replaced(), nodeBack.replaced());
         assertArrayEquals(RowCodec.encode(node), RowCodec.encode(nodeBack));
     }
@@ -217,12 +217,12 @@ class RowCodecTest {
     }
 
     @Test
-    void aPlaceWithoutANumberWasFilledAtZero() {
+    void aPositionWithoutANumberWasFilledAtZero() {
         ChunkId chunk = new ChunkId(9);
-        assertEquals(new ChunkPlace(5, chunk, 0), RowCodec.place(5, Keys.of(9)));
-        assertArrayEquals(Keys.of(9), RowCodec.encode(new ChunkPlace(5, chunk, 0)));
-        var numbered = new ChunkPlace(5, chunk, 1L << 40);
-        assertEquals(numbered, RowCodec.place(5, RowCodec.encode(numbered)));
+        assertEquals(new ChunkMapEntry(5, chunk, 0), RowCodec.mapEntry(5, Keys.of(9)));
+        assertArrayEquals(Keys.of(9), RowCodec.encode(new ChunkMapEntry(5, chunk, 0)));
+        var numbered = new ChunkMapEntry(5, chunk, 1L << 40);
+        assertEquals(numbered, RowCodec.mapEntry(5, RowCodec.encode(numbered)));
     }
 
     @Test

@@ -27,7 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of a metadata server that use the key of the cluster's authority. Machines join, and
+ * The parts of a metadata server that use the key of the cluster's authority. Hosts join, and
  * certificates are renewed, the server's own too.
  *
  * @param joins null where the configuration names no authority

@@ -19,7 +19,7 @@ record CapabilitySecret(ByteString fresh) implements MetadataCommand<byte[]> {
         byte[] fresh = new byte[CapabilityKeys.KEY_BYTES];
         new SecureRandom().nextBytes(fresh);
         return new CapabilityKeys(
-                log.submitForced(new CapabilitySecret(ByteString.copyFrom(fresh))).join());
+                log.submitSynced(new CapabilitySecret(ByteString.copyFrom(fresh))).join());
     }
 
     @Override

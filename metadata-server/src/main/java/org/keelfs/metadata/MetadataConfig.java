@@ -28,7 +28,7 @@ public record MetadataConfig(
         @Setting(doc = "Program that sends mail (sendmail(8))", value = "/usr/sbin/sendmail")
                 Path sendmail,
         @Setting(
-                        doc = "Port at which new machines join, without a certificate; 0 for none",
+                        doc = "Port at which new hosts join, without a certificate; 0 for none",
                         value = "0",
                         max = 65_535)
                 int joinPort,

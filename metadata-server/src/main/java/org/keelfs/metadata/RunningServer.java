@@ -552,7 +552,7 @@ public final class RunningServer implements AutoCloseable {
         }
     }
 
-    /** Refuses new calls, forces the log and frees everything. */
+    /** Refuses new calls, syncs the log and frees everything. */
     @Override
     public void close() {
         while (!open.isEmpty()) {

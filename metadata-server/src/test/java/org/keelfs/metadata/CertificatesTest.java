@@ -159,7 +159,7 @@ final class CertificatesTest {
     void theListHasAllNamesThatCanBeRevoked() throws IOException {
         server.registerNodes(1);
         assertEquals(0, open(server.connect("laptop", Role.CLIENT), "main").getErrno());
-        // As if they were issued on another machine.
+        // As if they were issued on another host.
         Files.delete(directory.resolve("pki/node1.crt"));
         Files.delete(directory.resolve("pki/laptop.crt"));
         var _ = server.authority().issue("lost", Role.CLIENT, List.of());

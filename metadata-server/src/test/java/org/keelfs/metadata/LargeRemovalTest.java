@@ -42,10 +42,10 @@ class LargeRemovalTest {
     /** Chunks made by one call. */
     private static final int WANTS = 512;
 
-    /** The longest time of one call on an idle machine. */
+    /** The longest time of one call on an idle host. */
     private static final long CALL_MS_MAX = 100;
 
-    /** A busy machine delays both; one command for all would delay a call by the whole time. */
+    /** A busy host delays both; one command for all would delay a call by the whole time. */
     private static final int SHARE_OF_REMOVAL = 4;
 
     @TempDir Path directory;
@@ -85,7 +85,7 @@ class LargeRemovalTest {
                                     worstMs);
             LOG.info(figures);
             assertTrue(worstMs <= Math.max(CALL_MS_MAX, removalMs / SHARE_OF_REMOVAL), figures);
-            // A measurement with a chosen size is made on an idle machine.
+            // A measurement with a chosen size is made on an idle host.
             assertTrue(
                     Integer.getInteger("keelfs.removal.chunks") == null || worstMs <= CALL_MS_MAX,
                     figures);

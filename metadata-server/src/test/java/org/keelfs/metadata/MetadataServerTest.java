@@ -175,16 +175,16 @@ class MetadataServerTest {
         long file = a.create(a.root, "f").getInode().getInode();
         Layout before = a.layout(file, 0, true, 0);
         long position = a.submit(TestServer.createCommand(a.root, "g")).getPosition();
-        ForceRequest force =
-                ForceRequest.newBuilder()
+        SyncRequest sync =
+                SyncRequest.newBuilder()
                         .setServerIncarnation(a.incarnation)
                         .setPosition(position)
                         .build();
-        a.ask(RpcMethod.FORCE, force, ForceReply.parser());
+        a.ask(RpcMethod.SYNC, sync, SyncReply.parser());
         server.restart();
         // What it knows under that position may be another command.
         assertEquals(
-                RpcStatus.BUSY, statusOf(() -> a.ask(RpcMethod.FORCE, force, ForceReply.parser())));
+                RpcStatus.BUSY, statusOf(() -> a.ask(RpcMethod.SYNC, sync, SyncReply.parser())));
         assertEquals(RpcStatus.BUSY, statusOf(() -> a.create(a.root, "h")));
         a.sequence--;
         long restarted = awaitRenewed(a);
@@ -237,7 +237,7 @@ class MetadataServerTest {
         assertEquals(RpcStatus.SESSION_GONE, statusOf(() -> a.renew(false)));
     }
 
-    /** Two machines cloned from one image: each would throw the other out, for ever. */
+    /** Two hosts cloned from one image: each would throw the other out, for ever. */
     @Test
     void aMountThatLivesIsNotReplacedByACopy() throws Exception {
         var copy = server.mount("copy");
@@ -425,39 +425,39 @@ class MetadataServerTest {
         for (int node = 1; node <= 3; node++) {
             assertEquals(0, heartbeat(node, 0).getDropsCount());
         }
-        assertForced(0);
+        assertSynced(0);
         for (String name : List.of("f", "g", "h")) {
             long file = a.create(a.root, name).getInode().getInode();
             Layout layout = a.layout(file, 0, true, 0);
             long deleted = a.submit(TestServer.unlinkCommand(a.root, name)).getPosition();
             assertEquals(layout.getChunk(), heartbeat(1, 0).getDrops(0).getChunk());
-            assertForced(deleted);
+            assertSynced(deleted);
             for (int node = 1; node <= 3; node++) {
                 heartbeat(node, layout.getChunk());
             }
             a.create(a.root, name);
             long later = a.submit(TestServer.unlinkCommand(a.root, name)).getPosition();
             DropChunk orphan = report(1, layout.getChunk()).getDrops(0);
-            assertForced(later);
+            assertSynced(later);
             assertTrue(orphan.getFencedEpoch() >= layout.getEpoch(), "no floor: " + orphan);
         }
     }
 
     @Test
     void aFileIsCutInsideAChunkOnlyWhenItsSizeSurvivesAPowerCut() throws Exception {
-        assertForced(0);
+        assertSynced(0);
         for (String name : List.of("f", "g", "h")) {
             long file = a.create(a.root, name).getInode().getInode();
             assertEquals(0, a.submit(resize(file, 10_000)).getResults(0).getErrno());
-            assertForced(a.submit(resize(file, 5_000)).getPosition());
+            assertSynced(a.submit(resize(file, 5_000)).getPosition());
         }
     }
 
     @Test
     void anInodeNumberIsToldWhenNoPowerCutCanGiveItToAnotherFile() throws Exception {
-        assertForced(0);
+        assertSynced(0);
         for (String name : List.of("f", "g", "h")) {
-            assertForced(a.submit(TestServer.createCommand(a.root, name)).getPosition());
+            assertSynced(a.submit(TestServer.createCommand(a.root, name)).getPosition());
         }
     }
 
@@ -467,9 +467,9 @@ class MetadataServerTest {
         return command;
     }
 
-    private void assertForced(long position) throws Exception {
-        long forced = status().getForcedPosition();
-        assertTrue(forced >= position, position + " is forced only up to " + forced);
+    private void assertSynced(long position) throws Exception {
+        long synced = status().getSyncedPosition();
+        assertTrue(synced >= position, position + " is synced only up to " + synced);
     }
 
     private StatusReply status() throws Exception {
@@ -480,7 +480,7 @@ class MetadataServerTest {
                 StatusReply.parser());
     }
 
-    /** One connection for all calls: a new one takes so long that the log is forced meanwhile. */
+    /** One connection for all calls: a new one takes so long that the log is synced meanwhile. */
     private RpcClient connected(String name, Role role) throws Exception {
         RpcClient known = clients.get(name);
         if (known == null) {

@@ -27,7 +27,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
@@ -204,7 +204,7 @@ final class MetadataLink implements AutoCloseable {
                                 .setHost(config.reachableHost())
                                 .setPort(port)
                                 .setRack(config.rack())
-                                .setMachine(config.failsWith())
+                                .setHostname(config.failsWith())
                                 .setStoreIdentity(ByteString.copyFrom(identity.identity()))
                                 .setTotalBytes(store.totalBytes())
                                 .setFreeBytes(store.freeBytes())
@@ -215,7 +215,7 @@ final class MetadataLink implements AutoCloseable {
                                 .setLastNode(identity.node())
                                 .setRegistration(identity.registration())
                                 .setNewStore(config.newStore())
-                                .setMute(MutenessCodec.encode(identity.mute()))
+                                .setNonVoting(NonVotingCodec.encode(identity.nonVoting()))
                                 .build(),
                         RegisterNodeReply.parser());
         if (!reply.getRefused().isEmpty()) {
@@ -225,7 +225,9 @@ final class MetadataLink implements AutoCloseable {
         kept.onMark(reply.getMark());
         revokedMs = 0; // Another database may count otherwise.
         store.registered(
-                reply.getNode(), MutenessCodec.decode(reply.getMute()), reply.getRegistration());
+                reply.getNode(),
+                NonVotingCodec.decode(reply.getNonVoting()),
+                reply.getRegistration());
         learn(reply.getServerTimeMs(), reply.getKeysList());
         node = reply.getNode();
         heartbeatMs = reply.getHeartbeatMs() > 0 ? reply.getHeartbeatMs() : heartbeatMs;

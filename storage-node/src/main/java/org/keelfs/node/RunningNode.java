@@ -22,10 +22,10 @@ import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
-import org.keelfs.node.heal.ChunkMover;
+import org.keelfs.node.heal.ReplicaPuller;
 import org.keelfs.node.heal.Scrubber;
 import org.keelfs.node.index.ChunkIndex;
-import org.keelfs.node.service.ChunkCopier;
+import org.keelfs.node.service.CopyOnWrite;
 import org.keelfs.node.service.DropService;
 import org.keelfs.node.service.SectorService;
 import org.keelfs.node.service.ServerClock;
@@ -83,7 +83,7 @@ public final class RunningNode implements AutoCloseable {
     private final RpcServer listener;
     private final DropService drops;
     private final SectorService sectors;
-    private final ChunkMover mover;
+    private final ReplicaPuller mover;
     private final Meters metrics;
 
     /**
@@ -112,7 +112,7 @@ public final class RunningNode implements AutoCloseable {
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
             var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);
-            var copier = new ChunkCopier(store, index, pool, copying, onFatal);
+            var copier = new CopyOnWrite(store, index, pool, copying, onFatal);
             this.sectors =
                     new SectorService(
                             store, index, verifier, clock, pool, readers, copier, onFatal);
@@ -174,14 +174,14 @@ public final class RunningNode implements AutoCloseable {
         return server;
     }
 
-    private ChunkMover mover(
+    private ReplicaPuller mover(
             SectorStore store,
             ChunkIndex index,
             Scrubber scrubber,
             Consumer<Throwable> onFatal,
             RpcTransport peers) {
         var mover =
-                new ChunkMover(
+                new ReplicaPuller(
                         store,
                         index,
                         scrubber,

@@ -30,10 +30,10 @@ public record StorageNodeConfig(
         @Setting(
                         doc =
                                 "What fails together with this node, as a host with several disks; two"
-                                        + " replicas of a chunk go to one machine only if there are too"
+                                        + " replicas of a chunk go to one host only if there are too"
                                         + " few. Empty: the name of this host",
                         value = "")
-                String machine,
+                String hostname,
         @Setting(doc = "Host of the metadata server", value = "127.0.0.1") String metadataHost,
         @Setting(doc = "Port of the metadata server", min = 1, max = 65_535) int metadataPort,
         @Setting(doc = "Certificate of the cluster's CA (PEM)") Path ca,
@@ -92,7 +92,7 @@ public record StorageNodeConfig(
                         value = "14",
                         max = 3_650)
                 int scrubDays) {
-    /** All addresses of a machine. A client elsewhere would connect to itself. */
+    /** All addresses of a host. A client elsewhere would connect to itself. */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::");
 
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
@@ -109,10 +109,10 @@ public record StorageNodeConfig(
         return advertisedHost.isEmpty() ? host : advertisedHost;
     }
 
-    /** The machine for placement. Without a name of the host, the node is a machine of its own. */
+    /** The host for placement. Without a name of the host, the node is a host of its own. */
     String failsWith() {
-        if (!machine.isEmpty()) {
-            return machine;
+        if (!hostname.isEmpty()) {
+            return hostname;
         }
         try {
             return Files.readString(HOST_NAME).strip();

@@ -203,14 +203,14 @@ class RunningNodeTest {
     }
 
     @Test
-    void aNodeThatLostDataStaysMuteAndOneThatIsReplacedStops() throws Exception {
+    void aNodeThatLostDataStaysNonVotingAndOneThatIsReplacedStops() throws Exception {
         assertEquals(
                 List.of(new RegisterReply.Stored(1, Digest.EMPTY)),
                 cluster.ask(write(0, 1, 1, TestSectors.of(1, 1))));
         cluster.busy.set(2);
         for (long told : List.of(EPOCH + 1, 0L)) {
             cluster.stopNode();
-            cluster.muteEpoch = told;
+            cluster.nonVotingEpoch = told;
             cluster.startNode();
             assertEquals(List.of(new RegisterReply.Unsealed(0)), cluster.ask(read(0, 1)));
         }

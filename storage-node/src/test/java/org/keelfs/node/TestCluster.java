@@ -22,7 +22,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.Digest;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcAuthority;
@@ -38,7 +38,7 @@ import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
-import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
@@ -76,7 +76,7 @@ final class TestCluster implements AutoCloseable {
     /** Registrations that are told that the store is in use. */
     final AtomicInteger busy = new AtomicInteger();
 
-    volatile long muteEpoch;
+    volatile long nonVotingEpoch;
     volatile String refusal = "";
     private final Path directory;
     private final CapabilityKeys keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
@@ -156,7 +156,8 @@ final class TestCluster implements AutoCloseable {
                 request.reply(
                         RegisterNodeReply.newBuilder()
                                 .setNode(NODE)
-                                .setMute(MutenessCodec.encode(Muteness.since(muteEpoch)))
+                                .setNonVoting(
+                                        NonVotingCodec.encode(NonVoting.since(nonVotingEpoch)))
                                 .addAllKeys(keys.keysFor(new NodeId(NODE), now))
                                 .setServerTimeMs(now)
                                 .setHeartbeatMs(heartbeatMs)

@@ -218,7 +218,7 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Issues a certificate for the key of another machine, and keeps it as NAME.crt.
+     * Issues a certificate for the key of another host, and keeps it as NAME.crt.
      *
      * @param volumes that a client may use; empty: all
      * @param request {@link KeyRequest#encoded}
@@ -255,7 +255,7 @@ public final class CertificateAuthority {
         }
         X509Certificate fresh =
                 certifyNow(name, holder.role(), renewedNames(old, holder), old.getPublicKey());
-        // A process on this machine may use the file with its own key.
+        // A process on this host may use the file with its own key.
         if (sameKey) {
             PemFile.write(directory.resolve(name + ".crt"), fresh);
         }

@@ -16,8 +16,8 @@ import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequest;
 import org.bouncycastle.pkcs.jcajce.JcaPKCS10CertificationRequestBuilder;
 
 /**
- * A new key of this machine, and the request for its certificate (PKCS#10, RFC 2986). The key never
- * leaves the machine. The authority chooses the subject.
+ * A new key of this host, and the request for its certificate (PKCS#10, RFC 2986). The key never
+ * leaves the host. The authority chooses the subject.
  *
  * @param key EC P-256
  * @param encoded the request, DER; not to be changed

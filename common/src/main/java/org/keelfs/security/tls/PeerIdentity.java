@@ -33,7 +33,7 @@ public record PeerIdentity(
         Role role, String commonName, String fingerprint, long issuedMs, Set<String> volumes) {
     /**
      * New certificates are valid from this long before they are issued: the clocks of a cluster's
-     * machines may differ.
+     * hosts may differ.
      */
     public static final Duration BACKDATED = Duration.ofHours(1);
 

@@ -2,7 +2,7 @@ package org.keelfs.cli.admin;
 
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.config.ConfigFile;
 import picocli.CommandLine.Option;
 
@@ -23,13 +23,13 @@ public final class AdminOptions {
             description = "Where the cluster is; default: admin.yaml of that directory.")
     @Nullable Path config;
 
-    Places places() {
-        return Places.of(dir);
+    InstallPaths paths() {
+        return InstallPaths.of(dir);
     }
 
     /** A connection to the metadata server. It connects with the first call. */
     public AdminConnection connect() throws Exception {
-        Path file = config == null ? places().admin() : config;
+        Path file = config == null ? paths().admin() : config;
         return new AdminConnection(ConfigFile.load(file, AdminConfig.class));
     }
 }

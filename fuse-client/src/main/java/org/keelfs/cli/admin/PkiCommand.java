@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.SecretFile;
@@ -37,7 +37,7 @@ public final class PkiCommand {
         @Nullable Path given;
 
         Path path() {
-            return given == null ? Places.of(null).pki() : given;
+            return given == null ? InstallPaths.of(null).pki() : given;
         }
     }
 
@@ -74,7 +74,7 @@ public final class PkiCommand {
         @Option(
                 names = "--host",
                 paramLabel = "HOST",
-                description = "Name or address besides those of this machine; may be repeated.")
+                description = "Name or address besides those of this host; may be repeated.")
         List<String> hosts = new ArrayList<>();
 
         @Option(

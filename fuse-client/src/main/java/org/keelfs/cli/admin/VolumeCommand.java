@@ -82,7 +82,7 @@ public final class VolumeCommand {
                         ExitCode.USAGE, "replicas are 1 to 7, and a chunk has 1 to 64 MiB");
             }
             Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
-            byte[] password = PasswordFile.read(passwordFile, admin.places());
+            byte[] password = PasswordFile.read(passwordFile, admin.paths());
             try (var server = admin.connect()) {
                 make(server, volume(name, replicas, chunkMib, root), password);
             }

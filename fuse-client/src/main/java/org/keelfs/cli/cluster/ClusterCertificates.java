@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
         name = "certificates",
         description = {
             "Lists the last certificate of each name: valid, expired or revoked.",
-            "Of one that was issued on another machine, the server knows only a part."
+            "Of one that was issued on another host, the server knows only a part."
         })
 final class ClusterCertificates implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();

@@ -8,9 +8,9 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.host.ChildProcesses;
-import org.keelfs.cli.host.Part;
-import org.keelfs.cli.host.PartFiles;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.ServerProcess;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -22,7 +22,7 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs cluster}. */
 @Command(
         name = "cluster",
-        description = "Makes a cluster of machines: one command on each of them.",
+        description = "Makes a cluster of hosts: one command on each of them.",
         subcommands = {
             ClusterCreate.class,
             ClusterInvite.class,
@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
             ClusterCommand.Run.class
         })
 public final class ClusterCommand {
-    /** Options of commands that set up servers on this machine. */
+    /** Options of commands that set up servers on this host. */
     static final class Options {
         @Option(
                 names = "--dir",
@@ -57,20 +57,20 @@ public final class ClusterCommand {
                 names = "--rack",
                 paramLabel = "RACK",
                 defaultValue = "",
-                description = "What fails together with this machine.")
+                description = "What fails together with this host.")
         String rack = "";
 
-        PartFiles files() {
-            return new PartFiles(Places.of(dir));
+        ConfigFiles files() {
+            return new ConfigFiles(InstallPaths.of(dir));
         }
 
         Services services() {
-            Places places = Places.of(dir);
+            InstallPaths paths = InstallPaths.of(dir);
             for (Path disk : disks) {
                 // The store is given to the user of the nodes, with all that is in it.
-                Path store = PartFiles.storeOn(disk);
+                Path store = ConfigFiles.storeOn(disk);
                 if (!foreground
-                        && (store.startsWith(places.data()) || store.startsWith(places.conf()))) {
+                        && (store.startsWith(paths.data()) || store.startsWith(paths.conf()))) {
                     throw new CliException(
                             ExitCode.USAGE,
                             "storage nodes have no access to "
@@ -78,7 +78,7 @@ public final class ClusterCommand {
                                     + ": take another directory");
                 }
             }
-            return Services.choose(foreground, places);
+            return Services.choose(foreground, paths);
         }
     }
 
@@ -131,7 +131,7 @@ public final class ClusterCommand {
     @Command(
             name = "run",
             description =
-                    "Runs the servers that are set up on this machine until Ctrl-C, for machines"
+                    "Runs the servers that are set up on this host until Ctrl-C, for hosts"
                             + " without systemd.")
     static final class Run implements Callable<Integer> {
         @Option(
@@ -142,13 +142,13 @@ public final class ClusterCommand {
 
         @Override
         public Integer call() throws Exception {
-            Places places = Places.of(dir);
-            List<Part> parts = new PartFiles(places).parts();
+            InstallPaths paths = InstallPaths.of(dir);
+            List<ServerProcess> parts = new ConfigFiles(paths).parts();
             if (parts.isEmpty()) {
                 throw new CliException(
-                        ExitCode.NOT_FOUND, "no servers are set up in " + places.conf());
+                        ExitCode.NOT_FOUND, "no servers are set up in " + paths.conf());
             }
-            try (Services services = new ChildProcesses(places.log())) {
+            try (Services services = new ChildProcesses(paths.log())) {
                 services.start(parts);
                 services.run();
             }

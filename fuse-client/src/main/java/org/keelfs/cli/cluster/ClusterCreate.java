@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.VolumeCommand;
-import org.keelfs.cli.host.PartFiles;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Services;
-import org.keelfs.cli.host.ThisMachine;
+import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
@@ -30,8 +30,8 @@ import picocli.CommandLine.Option;
 @Command(
         name = "create",
         description = {
-            "Makes a cluster, with its metadata server and the volume \"main\" on this machine.",
-            "Prints the commands with which other machines join. What exists already stays as it is."
+            "Makes a cluster, with its metadata server and the volume \"main\" on this host.",
+            "Prints the commands with which other hosts join. What exists already stays as it is."
         })
 final class ClusterCreate implements Callable<Integer> {
     /** Time for a metadata server to start, which includes recovery. */
@@ -50,13 +50,13 @@ final class ClusterCreate implements Callable<Integer> {
             names = "--host",
             paramLabel = "ADDRESS",
             description =
-                    "Address of this machine for others, IPv4 or IPv6; default: that of the default route.")
+                    "Address of this host for others, IPv4 or IPv6; default: that of the default route.")
     @Nullable String host;
 
     @Option(
             names = "--port",
             paramLabel = "PORT",
-            defaultValue = "" + PartFiles.METADATA_PORT,
+            defaultValue = "" + ConfigFiles.METADATA_PORT,
             description =
                     "Port of the metadata server; the next one is for joining; default:"
                             + " ${DEFAULT-VALUE}.")
@@ -74,7 +74,7 @@ final class ClusterCreate implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "1",
             description =
-                    "Prints commands for so many machines that store; default: ${DEFAULT-VALUE}.")
+                    "Prints commands for so many hosts that store; default: ${DEFAULT-VALUE}.")
     int invitations;
 
     @Option(
@@ -82,7 +82,7 @@ final class ClusterCreate implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "0",
             description =
-                    "Then prints commands for so many machines that mount. Only these get the"
+                    "Then prints commands for so many hosts that mount. Only these get the"
                             + " password of the volume.")
     int clients;
 
@@ -102,62 +102,62 @@ final class ClusterCreate implements Callable<Integer> {
                     ExitCode.USAGE, "ports are 1 to 65534, replicas 1 to 7, invitations 0 or more");
         }
         if (host != null) {
-            host = ThisMachine.own(host);
+            host = ThisHost.own(host);
         }
         ClusterCommand.requireDirectories(options.disks);
         try (Services services = options.services()) {
-            PartFiles files = options.files();
+            ConfigFiles files = options.files();
             files.prepare();
             try (var _ = files.lock()) {
                 configure(files);
                 services.start(files.parts());
-                makeVolumeAndInvite(files.places(), services);
+                makeVolumeAndInvite(files.paths(), services);
             }
             services.run();
         }
         return ExitCode.OK;
     }
 
-    private void makeVolumeAndInvite(Places places, Services services)
+    private void makeVolumeAndInvite(InstallPaths paths, Services services)
             throws IOException, InterruptedException {
-        var admin = ConfigFile.load(places.admin(), AdminConfig.class);
+        var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
             var _ = server.awaitStatus(START_MS, services::check);
-            VolumeCommand.makeMain(server, replicas, places.password());
+            VolumeCommand.makeMain(server, replicas, paths.password());
             System.err.printf("the cluster %s is up, with the volume main%n", name);
-            ClusterInvite.print(server, admin, places, invitations, false);
+            ClusterInvite.print(server, admin, paths, invitations, false);
             try {
-                var _ = VolumeCommand.password(server, VolumeCommand.MAIN, places.password());
+                var _ = VolumeCommand.password(server, VolumeCommand.MAIN, paths.password());
             } catch (CliException e) {
                 // The servers need no password, and an administrator may keep it elsewhere.
                 System.err.println(e.getMessage());
             }
-            ClusterInvite.print(server, admin, places, clients, true);
+            ClusterInvite.print(server, admin, paths, clients, true);
         }
     }
 
-    private void configure(PartFiles files) throws IOException {
-        Places places = files.places();
-        CertificateAuthority authority = authority(places.pki());
-        String address = host == null ? ThisMachine.address() : host;
-        var server = new PartFiles.Metadata(address, port);
+    private void configure(ConfigFiles files) throws IOException {
+        InstallPaths paths = files.paths();
+        CertificateAuthority authority = authority(paths.pki());
+        String address = host == null ? ThisHost.address() : host;
+        var server = new ConfigFiles.Metadata(address, port);
         issue(authority, "metadata1", Role.METADATA);
         files.metadata(
                 address, port, "join-port: %d%ndashboard-port: %d".formatted(port + 1, port + 2));
         issue(authority, "admin", Role.ADMIN);
         files.admin(server);
-        String machine = ThisMachine.name();
+        String hostname = ThisHost.name();
         for (Path disk : options.disks) {
             if (files.nodeOn(disk) == null) {
-                String node = authority.freeName(machine + "-node", Set.of());
+                String node = authority.freeName(hostname + "-node", Set.of());
                 KeyRequest key = KeyRequest.create();
                 var issued = authority.issue(node, Role.NODE, List.of(), key.encoded());
                 var _ = files.keep(new TlsIdentity(authority.certificate(), issued, key.key()));
                 files.node(files.nextNode(), node, disk, address, options.rack, server);
             }
         }
-        issue(authority, machine + "-client1", Role.CLIENT);
-        files.client("client", VolumeCommand.MAIN, machine + "-client1", server, "");
+        issue(authority, hostname + "-client1", Role.CLIENT);
+        files.client("client", VolumeCommand.MAIN, hostname + "-client1", server, "");
         List<String> parts = new ArrayList<>(List.of("metadata1", "admin", "client"));
         parts.addAll(files.names("node"));
         for (var expired : files.expired(parts).entrySet()) {
@@ -173,7 +173,7 @@ final class ClusterCreate implements Callable<Integer> {
         if (!CertificateAuthority.exists(directory)) {
             throw new CliException(
                     ExitCode.IN_USE,
-                    "this machine belongs to a cluster, and the key of its authority is not in "
+                    "this host belongs to a cluster, and the key of its authority is not in "
                             + directory);
         }
         var authority = CertificateAuthority.load(directory);

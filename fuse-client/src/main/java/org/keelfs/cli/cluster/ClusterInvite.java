@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.VolumeCommand;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.MountConfig;
@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
 @Command(
         name = "invite",
         description = {
-            "Prints the command with which another machine joins. Its token works once.",
+            "Prints the command with which another host joins. Its token works once.",
             "Only a token for a client carries the password of the volume. The servers cannot read it."
         })
 final class ClusterInvite implements Callable<Integer> {
@@ -40,10 +40,10 @@ final class ClusterInvite implements Callable<Integer> {
 
     @Option(
             names = "--node",
-            description = "The machine may run storage nodes; the default without --client.")
+            description = "The host may run storage nodes; the default without --client.")
     boolean node;
 
-    @Option(names = "--client", description = "The machine may mount, and gets the password.")
+    @Option(names = "--client", description = "The host may mount, and gets the password.")
     boolean client;
 
     @Option(
@@ -66,25 +66,29 @@ final class ClusterInvite implements Callable<Integer> {
         if (!client && !volumes.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--volume needs --client");
         }
-        Places places = Places.of(dir);
-        var admin = ConfigFile.load(places.admin(), AdminConfig.class);
+        InstallPaths paths = InstallPaths.of(dir);
+        var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
-            System.out.println(invite(server, admin, places));
+            System.out.println(invite(server, admin, paths));
         }
         return ExitCode.OK;
     }
 
     /**
-     * Prints the commands for several machines.
+     * Prints the commands for several hosts.
      *
-     * @param clients whether the machines mount; else they store
+     * @param clients whether the hosts mount; else they store
      */
     static void print(
-            AdminConnection server, AdminConfig admin, Places places, int count, boolean clients)
+            AdminConnection server,
+            AdminConfig admin,
+            InstallPaths paths,
+            int count,
+            boolean clients)
             throws IOException, InterruptedException {
         if (count > 0) {
             System.err.printf(
-                    "On each machine that %s, run one of these within %d minutes, with %s:%n",
+                    "On each host that %s, run one of these within %d minutes, with %s:%n",
                     clients ? "mounts" : "stores",
                     MINUTES,
                     clients ? "--client" : "--node DIR for each disk");
@@ -92,11 +96,11 @@ final class ClusterInvite implements Callable<Integer> {
         var command = new ClusterInvite();
         command.client = clients;
         for (int i = 0; i < count; i++) {
-            System.out.println(command.invite(server, admin, places));
+            System.out.println(command.invite(server, admin, paths));
         }
     }
 
-    private String invite(AdminConnection server, AdminConfig admin, Places places)
+    private String invite(AdminConnection server, AdminConfig admin, InstallPaths paths)
             throws IOException, InterruptedException {
         var secret = OneTimeSecret.random();
         var request =
@@ -105,7 +109,7 @@ final class ClusterInvite implements Callable<Integer> {
                         .setMinutes(minutes)
                         .setNodes(node || !client);
         if (client) {
-            var mount = ConfigFile.load(places.client(), MountConfig.class);
+            var mount = ConfigFile.load(paths.client(), MountConfig.class);
             byte[] password = VolumeCommand.password(server, mount.volume(), mount.passwordFile());
             for (String volume : volumes) {
                 var _ = VolumeCommand.find(server, volume);

@@ -14,10 +14,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
-import org.keelfs.cli.host.PartFiles;
-import org.keelfs.cli.host.Places;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Services;
-import org.keelfs.cli.host.ThisMachine;
+import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.join.JoinConnection;
@@ -37,8 +37,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "join",
         description = {
-            "Makes this machine a part of a cluster: with storage nodes, as a client, or both.",
-            "On a machine that has joined before, renews the certificates that have expired.",
+            "Makes this host a part of a cluster: with storage nodes, as a client, or both.",
+            "On a host that has joined before, renews the certificates that have expired.",
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
@@ -49,21 +49,21 @@ final class ClusterJoin implements Callable<Integer> {
     @Parameters(paramLabel = "TOKEN", description = "From `cluster create` or `cluster invite`.")
     String token = "";
 
-    @Option(names = "--client", description = "Lets this machine mount volumes.")
+    @Option(names = "--client", description = "Lets this host mount volumes.")
     boolean client;
 
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
-        PartFiles files = options.files();
-        // Without options, a machine joins again as what it was.
+        ConfigFiles files = options.files();
+        // Without options, a host joins again as what it was.
         boolean again = disks.isEmpty() && !client;
         if (again && files.all().isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--node DIR or --client is missing");
         }
         ClusterCommand.requireDirectories(disks);
         JoinToken invitation = JoinToken.decode(token);
-        requireSameCluster(files.places(), invitation);
+        requireSameCluster(files.paths(), invitation);
         List<String> parts = new ArrayList<>();
         if (again || !disks.isEmpty()) {
             parts.addAll(files.names("node"));
@@ -84,8 +84,9 @@ final class ClusterJoin implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    private static void requireSameCluster(Places places, JoinToken invitation) throws IOException {
-        Path file = places.pki().resolve("ca.crt");
+    private static void requireSameCluster(InstallPaths paths, JoinToken invitation)
+            throws IOException {
+        Path file = paths.pki().resolve("ca.crt");
         if (!Files.exists(file)) {
             return;
         }
@@ -93,7 +94,7 @@ final class ClusterJoin implements Callable<Integer> {
         if (!PeerIdentity.fingerprintOf(authority).equals(invitation.authority())) {
             throw new CliException(
                     ExitCode.IN_USE,
-                    "this machine belongs to another cluster: '%s' (%s)"
+                    "this host belongs to another cluster: '%s' (%s)"
                             .formatted(CertificateAuthority.clusterOf(authority), file));
         }
     }
@@ -101,7 +102,7 @@ final class ClusterJoin implements Callable<Integer> {
     /**
      * @param parts whose certificates are renewed if they have expired
      */
-    private void join(PartFiles files, JoinToken invitation, List<String> parts)
+    private void join(ConfigFiles files, JoinToken invitation, List<String> parts)
             throws IOException {
         // This may fail, for example without root. So it runs before the token is used up.
         files.prepare();
@@ -114,23 +115,23 @@ final class ClusterJoin implements Callable<Integer> {
             }
             obtainCertificates(files, invitation, fresh, files.expired(parts));
         } catch (CertificateEncodingException e) {
-            throw new IOException("a certificate of this machine is unusable", e);
+            throw new IOException("a certificate of this host is unusable", e);
         }
     }
 
     private void obtainCertificates(
-            PartFiles files,
+            ConfigFiles files,
             JoinToken invitation,
             List<Path> fresh,
             Map<Path, X509Certificate> expired)
             throws IOException, CertificateEncodingException {
-        boolean newClient = client && !Files.exists(files.places().client());
+        boolean newClient = client && !Files.exists(files.paths().client());
         if (fresh.isEmpty() && !newClient && expired.isEmpty()) {
-            System.err.println("this machine has joined already");
+            System.err.println("this host has joined already");
             if (client) {
                 System.err.printf(
                         "if its certificate was revoked, remove %s and join again%n",
-                        files.places().client());
+                        files.paths().client());
             }
             return;
         }
@@ -142,7 +143,7 @@ final class ClusterJoin implements Callable<Integer> {
         var request =
                 JoinRequest.newBuilder()
                         .setProof(ByteString.copyFrom(invitation.secret().proof()))
-                        .setMachine(ThisMachine.name());
+                        .setHostname(ThisHost.name());
         nodeKeys.forEach(key -> request.addNodeKeys(ByteString.copyFrom(key.encoded())));
         if (newClient) {
             request.setClientKey(ByteString.copyFrom(clientKey.encoded()));
@@ -158,8 +159,8 @@ final class ClusterJoin implements Callable<Integer> {
             System.err.println("renewed " + file);
         }
         X509Certificate authority = certificate(reply.getAuthority());
-        PemFile.write(files.places().pki().resolve("ca.crt"), authority);
-        var server = new PartFiles.Metadata(invitation.host(), reply.getMetadataPort());
+        PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
+        var server = new ConfigFiles.Metadata(invitation.host(), reply.getMetadataPort());
         for (int i = 0; i < fresh.size(); i++) {
             X509Certificate issued = certificate(reply.getNodeCertificates(i));
             String name = files.keep(new TlsIdentity(authority, issued, nodeKeys.get(i).key()));
@@ -172,8 +173,7 @@ final class ClusterJoin implements Callable<Integer> {
                     server);
         }
         System.err.printf(
-                "this machine has joined the cluster %s%n",
-                CertificateAuthority.clusterOf(authority));
+                "this host has joined the cluster %s%n", CertificateAuthority.clusterOf(authority));
         if (newClient) {
             X509Certificate issued = certificate(reply.getClientCertificate());
             String name = files.keep(new TlsIdentity(authority, issued, clientKey.key()));
@@ -185,7 +185,7 @@ final class ClusterJoin implements Callable<Integer> {
     }
 
     /**
-     * @param ownAddress of this machine, as the server sees it
+     * @param ownAddress of this host, as the server sees it
      */
     private record Admitted(JoinReply reply, String ownAddress) {}
 
@@ -196,7 +196,7 @@ final class ClusterJoin implements Callable<Integer> {
             if (!reply.getRefused().isEmpty()) {
                 throw new CliException(ExitCode.REFUSED, reply.getRefused());
             }
-            return new Admitted(reply, ThisMachine.lasting(connection.ownAddress()));
+            return new Admitted(reply, ThisHost.lasting(connection.ownAddress()));
         } catch (ConnectException | SocketTimeoutException e) {
             throw new CliException(
                     ExitCode.UNREACHABLE,

@@ -34,7 +34,7 @@ public final class DownCommand implements Callable<Integer> {
     private static final long SERVER_S = 8;
 
     /**
-     * In a training, each JVM writes its record when it ends. On a busy machine that takes much
+     * In a training, each JVM writes its record when it ends. On a busy host that takes much
      * longer.
      */
     private static final long TRAINED_S = 80;
@@ -114,7 +114,7 @@ public final class DownCommand implements Callable<Integer> {
             }
         }
         // The mount writes the names of the files that it could not save.
-        Path unsaved = cluster.places().data().resolve(name).resolve("unsaved");
+        Path unsaved = cluster.paths().data().resolve(name).resolve("unsaved");
         if (Files.exists(unsaved)) {
             var files = Files.readAllLines(unsaved).stream().limit(FILES_NAMED_MAX).toList();
             tell(ExitCode.UNSAVED, name + " could not save: " + String.join(" ", files));

@@ -16,17 +16,17 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Launcher;
-import org.keelfs.cli.host.PartFiles;
-import org.keelfs.cli.host.Places;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 
 /**
- * Files of a cluster that runs on this machine in one directory: configuration, certificates and
- * the password of the volume. They are made once; what a user changed stays.
+ * Files of a cluster that runs on this host in one directory: configuration, certificates and the
+ * password of the volume. They are made once; what a user changed stays.
  */
 final class LocalCluster {
     private static final String LOCALHOST = "127.0.0.1";
@@ -49,8 +49,8 @@ final class LocalCluster {
     record Size(int nodes, int replicas, int mounts) {}
 
     private final Path directory;
-    private final Places places;
-    private final PartFiles files;
+    private final InstallPaths paths;
+    private final ConfigFiles files;
     private int nextPort;
 
     /**
@@ -58,8 +58,8 @@ final class LocalCluster {
      */
     LocalCluster(Path directory, int basePort) {
         this.directory = directory;
-        this.places = Places.of(directory);
-        this.files = new PartFiles(places);
+        this.paths = InstallPaths.of(directory);
+        this.files = new ConfigFiles(paths);
         this.nextPort = basePort == 0 ? PORT_MIN + new SecureRandom().nextInt(PORTS) : basePort;
     }
 
@@ -67,17 +67,17 @@ final class LocalCluster {
         return directory;
     }
 
-    Places places() {
-        return places;
+    InstallPaths paths() {
+        return paths;
     }
 
-    PartFiles files() {
+    ConfigFiles files() {
         return files;
     }
 
     /** File with the {@link Size}. {@code up} makes this file first. */
     private Path size() {
-        return places.config("cluster");
+        return paths.config("cluster");
     }
 
     /** Files with process ids and mount points. */
@@ -88,7 +88,7 @@ final class LocalCluster {
     /** Refuses a directory where {@code down} would remove the files of others. */
     void requireNoFilesOfOthers() throws IOException {
         // A restored backup may have no settings. An administrator may have made only settings.
-        if (Files.exists(places.password()) || !files.all().isEmpty()) {
+        if (Files.exists(paths.password()) || !files.all().isEmpty()) {
             return;
         }
         for (String name : DIRECTORIES) {
@@ -145,7 +145,7 @@ final class LocalCluster {
 
     /** The number that an earlier `up` was asked for, or 0. */
     int earlier(String option) throws IOException {
-        String text = PartFiles.setting(size(), option);
+        String text = ConfigFiles.setting(size(), option);
         return text.isEmpty() ? 0 : Integer.parseInt(text);
     }
 
@@ -168,7 +168,7 @@ final class LocalCluster {
         wanted.put("client", Role.CLIENT);
         wanted.put("admin", Role.ADMIN);
         IntStream.rangeClosed(1, nodes).forEach(i -> wanted.put("node" + i, Role.NODE));
-        Path pki = places.pki();
+        Path pki = paths.pki();
         if (!Files.exists(pki.resolve("ca.crt"))) {
             System.err.println("making certificates in " + pki);
             var _ = CertificateAuthority.create(pki);
@@ -199,21 +199,21 @@ final class LocalCluster {
             }
             return file;
         }
-        return places.password();
+        return paths.password();
     }
 
     // ---- configuration files ----
 
     void configure(Size size, int racks) throws IOException {
-        Path metadata = places.config("metadata1");
+        Path metadata = paths.config("metadata1");
         if (!Files.exists(metadata)) {
             files.metadata(LOCALHOST, freePort(), "metrics-port: " + freePort());
         }
-        int port = Integer.parseInt(PartFiles.setting(metadata, "port"));
-        var server = new PartFiles.Metadata(LOCALHOST, port);
+        int port = Integer.parseInt(ConfigFiles.setting(metadata, "port"));
+        var server = new ConfigFiles.Metadata(LOCALHOST, port);
         for (int i = 1; i <= size.nodes; i++) {
             String name = "node" + i;
-            if (!Files.exists(places.config(name))) {
+            if (!Files.exists(paths.config(name))) {
                 files.write(
                         name,
                         "storage-node",
@@ -222,15 +222,15 @@ final class LocalCluster {
                         "port: " + freePort(),
                         "metrics-port: " + freePort(),
                         "rack: rack" + ((i - 1) % racks + 1),
-                        "machine: machine" + i,
-                        "data-dir: " + PartFiles.quoted(places.data().resolve(name)),
+                        "hostname: host" + i,
+                        "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)),
                         server.lines(),
                         files.identity(name));
             }
         }
         for (int i = 1; i <= size.mounts; i++) {
             String name = "mount" + i;
-            if (!Files.exists(places.config(name))) {
+            if (!Files.exists(paths.config(name))) {
                 files.client(name, "main", "client", server, "metrics-port: " + freePort());
             }
         }
@@ -242,8 +242,8 @@ final class LocalCluster {
 
     /** Whether a part takes connections. */
     boolean isListening(String name) throws IOException {
-        String port = PartFiles.setting(places.config(name), "port");
-        return PartFiles.isTaken(address(name), Integer.parseInt(port));
+        String port = ConfigFiles.setting(paths.config(name), "port");
+        return ConfigFiles.isTaken(address(name), Integer.parseInt(port));
     }
 
     private int freePort() throws IOException {
@@ -252,10 +252,10 @@ final class LocalCluster {
         return port;
     }
 
-    /** The address of a part. A user may have changed it, so that other machines reach the part. */
+    /** The address of a part. A user may have changed it, so that other hosts reach the part. */
     String address(String name) throws IOException {
         String all = System.getenv("KEELFS_HOST");
-        String own = PartFiles.setting(places.config(name), "host");
+        String own = ConfigFiles.setting(paths.config(name), "host");
         return all != null ? all : own.isEmpty() ? LOCALHOST : own;
     }
 
@@ -266,7 +266,7 @@ final class LocalCluster {
      */
     void renewPorts(String name, boolean isInUse) throws IOException, InterruptedException {
         for (String key : List.of("port", "metrics-port")) {
-            String port = PartFiles.setting(places.config(name), key);
+            String port = ConfigFiles.setting(paths.config(name), key);
             String host = key.equals("port") ? address(name) : LOCALHOST;
             // 0 is a free port, and -1 none.
             boolean fixed = port.matches("[1-9][0-9]*");
@@ -283,7 +283,7 @@ final class LocalCluster {
             int fresh = freePort();
             System.err.printf(
                     "%s: %s %s is taken by another program, using %d%n", name, key, port, fresh);
-            replace(places.config(name), key, fresh);
+            replace(paths.config(name), key, fresh);
             if (known) {
                 for (Path file : files.all()) {
                     replace(file, "metadata-port", fresh);
@@ -294,7 +294,7 @@ final class LocalCluster {
 
     private static boolean staysTaken(String host, int port) throws InterruptedException {
         for (int i = 0; i < TAKEN_LOOKS; i++) {
-            if (!PartFiles.isTaken(host, port)) {
+            if (!ConfigFiles.isTaken(host, port)) {
                 return false;
             }
             AdminConnection.pause();

@@ -46,14 +46,14 @@ final class LocalProcesses {
                     List.of(Files.readString(Path.of("/proc/" + pid + "/cmdline")).split("\0"));
             boolean ours =
                     arguments.contains(Launcher.MAIN_CLASS) || arguments.contains(Launcher.SCRIPT);
-            return ours && arguments.contains(cluster.places().config(name).toString()) ? pid : 0;
+            return ours && arguments.contains(cluster.paths().config(name).toString()) ? pid : 0;
         } catch (IOException | NumberFormatException _) {
             return 0;
         }
     }
 
     Path log(String name) {
-        return cluster.places().log().resolve(name + ".log");
+        return cluster.paths().log().resolve(name + ".log");
     }
 
     /**
@@ -73,7 +73,7 @@ final class LocalProcesses {
         }
         var line = new ArrayList<>(List.of("setsid", Launcher.SCRIPT));
         line.addAll(List.of(command));
-        line.addAll(List.of("--config", cluster.places().config(name).toString()));
+        line.addAll(List.of("--config", cluster.paths().config(name).toString()));
         var builder =
                 new ProcessBuilder(line)
                         .directory(Path.of("/").toFile())

@@ -13,8 +13,8 @@ import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.MountTable;
-import org.keelfs.cli.host.PartFiles;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
@@ -57,7 +57,7 @@ final class LocalStart {
                         .mapToObj(i -> "mount" + i)
                         .filter(name -> !isMounted(name))
                         .toList();
-        var admin = ConfigFile.load(cluster.places().admin(), AdminConfig.class);
+        var admin = ConfigFile.load(cluster.paths().admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
             StatusReply status = await(server, "the metadata server");
             if (!missing.isEmpty()) {
@@ -199,7 +199,7 @@ final class LocalStart {
         var servers = new ArrayList<>(List.of("metadata1"));
         servers.addAll(cluster.files().names("node"));
         for (String name : servers) {
-            String port = PartFiles.setting(cluster.places().config(name), "port");
+            String port = ConfigFiles.setting(cluster.paths().config(name), "port");
             String at = Endpoints.of(cluster.address(name), String.valueOf(port));
             System.out.printf(line, name, process(name), at, parts.log(name));
         }

@@ -119,7 +119,7 @@ public final class UpCommand implements Callable<Integer> {
         cluster.makeCertificates(size.nodes());
         cluster.configure(size, racks);
         Map<String, String> environment =
-                password.equals(cluster.places().password())
+                password.equals(cluster.paths().password())
                         ? Map.of()
                         : Map.of("KEELFS_PASSWORD_FILE", password.toString());
         var parts = new LocalProcesses(cluster, environment);
@@ -162,7 +162,7 @@ public final class UpCommand implements Callable<Integer> {
                 "--replicas %d needs as many --nodes or more, not %d".formatted(replicas, nodes));
     }
 
-    /** Options of an earlier `up` stay in force. The number of nodes never falls. */
+    /** Options of an earlier `up` stay in effect. The number of nodes never falls. */
     private LocalCluster.Size size(LocalCluster cluster) throws IOException {
         int earlierNodes = cluster.earlier("nodes");
         int nodes = nodesWanted != null ? nodesWanted : earlierNodes > 0 ? earlierNodes : 3;

@@ -11,8 +11,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * Servers as children of this process, for containers and machines without systemd. One that dies
- * is started again. All end with this process. Thread-safe.
+ * Servers as children of this process, for containers and hosts without systemd. One that dies is
+ * started again. All end with this process. Thread-safe.
  */
 public final class ChildProcesses implements Services {
     /** Starting again does not help: wrong configuration, refused, or taken by another process. */
@@ -27,7 +27,7 @@ public final class ChildProcesses implements Services {
     /** Longer than a server needs to stop. */
     private static final long STOP_SECONDS = 30;
 
-    private record Child(Part part, Process process) {}
+    private record Child(ServerProcess part, Process process) {}
 
     private final Path logs;
     private final List<Child> children = new ArrayList<>();
@@ -42,7 +42,7 @@ public final class ChildProcesses implements Services {
     }
 
     @Override
-    public synchronized void start(Part part) throws IOException {
+    public synchronized void start(ServerProcess part) throws IOException {
         if (ending) {
             return;
         }
@@ -60,7 +60,7 @@ public final class ChildProcesses implements Services {
         children.add(new Child(part, process));
     }
 
-    private Path logOf(Part part) {
+    private Path logOf(ServerProcess part) {
         return logs.resolve(part.name() + ".log");
     }
 
@@ -92,7 +92,7 @@ public final class ChildProcesses implements Services {
 
     @Override
     public void run() throws IOException, InterruptedException {
-        System.err.println("running; Ctrl-C stops all servers of this machine");
+        System.err.println("running; Ctrl-C stops all servers of this host");
         while (true) {
             TimeUnit.MILLISECONDS.sleep(LOOK_MS);
             for (Child dead : removeDead()) {

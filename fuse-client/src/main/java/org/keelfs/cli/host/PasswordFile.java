@@ -23,11 +23,11 @@ public final class PasswordFile {
      * Returns the password of a new volume.
      *
      * @param given on the command line, or null
-     * @param places with the default
+     * @param paths with the default
      */
-    public static byte[] read(@Nullable Path given, Places places) throws IOException {
+    public static byte[] read(@Nullable Path given, InstallPaths paths) throws IOException {
         String named = System.getenv("KEELFS_PASSWORD_FILE");
-        return read(given != null ? given : named != null ? Path.of(named) : places.password());
+        return read(given != null ? given : named != null ? Path.of(named) : paths.password());
     }
 
     /** Writes a new password, durably. A file that exists stays. */

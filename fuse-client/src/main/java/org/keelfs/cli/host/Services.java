@@ -7,10 +7,10 @@ import java.util.List;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
-/** Keeps the servers of this machine running. */
+/** Keeps the servers of this host running. */
 public interface Services extends AutoCloseable {
     /** Starts a server, unless it runs. */
-    void start(Part part) throws IOException, InterruptedException;
+    void start(ServerProcess part) throws IOException, InterruptedException;
 
     /** Throws when a server has ended that should run. */
     void check();
@@ -25,11 +25,11 @@ public interface Services extends AutoCloseable {
      * Chooses between systemd and this process.
      *
      * @param foreground the servers are to run as children of this process
-     * @param places with the logs of these children
+     * @param paths with the logs of these children
      */
-    static Services choose(boolean foreground, Places places) {
+    static Services choose(boolean foreground, InstallPaths paths) {
         if (foreground) {
-            return new ChildProcesses(places.log());
+            return new ChildProcesses(paths.log());
         }
         if (!Files.isDirectory(Path.of("/run/systemd/system"))) {
             throw new CliException(
@@ -41,12 +41,12 @@ public interface Services extends AutoCloseable {
                     ExitCode.USAGE,
                     "this is a checkout without units for systemd: add --foreground");
         }
-        return new SystemdServices(places);
+        return new SystemdServices(paths);
     }
 
     /** Starts all of them. */
-    default void start(List<Part> parts) throws IOException, InterruptedException {
-        for (Part part : parts) {
+    default void start(List<ServerProcess> parts) throws IOException, InterruptedException {
+        for (ServerProcess part : parts) {
             start(part);
         }
     }

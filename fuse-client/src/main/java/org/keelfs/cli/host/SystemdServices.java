@@ -10,7 +10,7 @@ import java.util.Map;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
-/** Servers as units of systemd. They start with the machine from now on. */
+/** Servers as units of systemd. They start with the host from now on. */
 public final class SystemdServices implements Services {
     /** User of the metadata server. The package makes it. */
     private static final String SERVER_USER = "keelfs:keelfs";
@@ -20,21 +20,21 @@ public final class SystemdServices implements Services {
 
     private static final Path UNITS = Path.of("/etc/systemd/system");
 
-    private final Places places;
+    private final InstallPaths paths;
 
     /** Units that this process has started, by part. */
-    private final Map<Part, String> started = new LinkedHashMap<>();
+    private final Map<ServerProcess, String> started = new LinkedHashMap<>();
 
-    SystemdServices(Places places) {
-        this.places = places;
+    SystemdServices(InstallPaths paths) {
+        this.paths = paths;
     }
 
     @Override
-    public void start(Part part) throws IOException, InterruptedException {
+    public void start(ServerProcess part) throws IOException, InterruptedException {
         String unit = unitOf(part);
         Files.createDirectories(part.store());
         String user = isServer(part) ? SERVER_USER : NODE_USER;
-        Path home = isServer(part) ? places.data() : places.nodePki();
+        Path home = isServer(part) ? paths.data() : paths.nodePki();
         command("chown", "--recursive", user, home.toString(), part.store().toString());
         if (!part.store().startsWith(home)) {
             allow(unit, part.store());
@@ -43,11 +43,11 @@ public final class SystemdServices implements Services {
         started.put(part, unit);
     }
 
-    private static boolean isServer(Part part) {
+    private static boolean isServer(ServerProcess part) {
         return part.command().equals("metadata-server");
     }
 
-    private static String unitOf(Part part) {
+    private static String unitOf(ServerProcess part) {
         return isServer(part)
                 ? "keelfs-metadata.service"
                 : "keelfs-node@" + part.name().replace("node", "") + ".service";
@@ -65,7 +65,7 @@ public final class SystemdServices implements Services {
 
     @Override
     public void check() {
-        for (Map.Entry<Part, String> each : started.entrySet()) {
+        for (Map.Entry<ServerProcess, String> each : started.entrySet()) {
             if (isFailed(each.getValue())) {
                 throw new CliException(
                         ExitCode.FAILURE,

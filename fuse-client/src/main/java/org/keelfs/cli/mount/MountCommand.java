@@ -9,8 +9,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.MountTable;
-import org.keelfs.cli.host.Places;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.Mount;
@@ -81,13 +81,13 @@ public final class MountCommand implements Callable<Integer> {
     }
 
     private ClientSettings settings(Path mountPoint) {
-        Places places = Places.of(null);
-        boolean byDefault = config == null && Files.exists(places.client());
-        var settings = new ClientSettings(byDefault ? places.client() : config);
+        InstallPaths paths = InstallPaths.of(null);
+        boolean byDefault = config == null && Files.exists(paths.client());
+        var settings = new ClientSettings(byDefault ? paths.client() : config);
         if (byDefault) {
-            // All mounts of this machine share that file, and each needs an identity of its own.
+            // All mounts of this host share that file, and each needs an identity of its own.
             String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
-            settings.set("state-dir", places.data().resolve("mounts").resolve(name).toString());
+            settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         }
         settings.set("volume", volume);
         options.forEach(settings::setOption);

@@ -19,7 +19,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "nfs",
         description =
-                "Exports mounts to machines without Keelfs, over NFS 3 and 4. Needs Debian's packages"
+                "Exports mounts to hosts without Keelfs, over NFS 3 and 4. Needs Debian's packages"
                         + " nfs-ganesha and nfs-ganesha-vfs.",
         subcommands = {NfsCommand.Export.class, NfsCommand.ListAll.class, NfsCommand.Remove.class})
 public final class NfsCommand {
@@ -29,7 +29,7 @@ public final class NfsCommand {
             name = "export",
             description = {
                 "Lets a network use a mount. Run again, it changes the network.",
-                "Programs there see root of their machine as nobody."
+                "Programs there see root of their host as nobody."
             })
     static final class Export implements Callable<Integer> {
         @Parameters(paramLabel = "DIR", description = "A mount of Keelfs.")
@@ -85,7 +85,7 @@ public final class NfsCommand {
         }
     }
 
-    @Command(name = "list", description = "Lists the exports of this machine.")
+    @Command(name = "list", description = "Lists the exports of this host.")
     static final class ListAll implements Callable<Integer> {
         @Option(names = "--json", description = "Print a JSON array.")
         boolean json;

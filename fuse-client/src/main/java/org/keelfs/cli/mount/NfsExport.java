@@ -13,7 +13,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * A mount that other machines use over NFS.
+ * A mount that other hosts use over NFS.
  *
  * @param id part of each file handle that clients hold; 1 to 65,535
  * @param mount of Keelfs
@@ -34,7 +34,7 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
     /**
      * File handles contain no device number (fsid_type): it changes when the volume is mounted
      * anew, and clients keep their handles. The server keeps no attributes (Attr_Expiration_Time):
-     * other machines change files, too.
+     * other hosts change files, too.
      */
     private static final String EXPORT =
             """
@@ -59,7 +59,7 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
             NFSv4 { RecoveryBackend = fs; RecoveryRoot = /var/lib/keelfs/nfs; Only_Numeric_Owners = true; }
             """;
 
-    /** All exports of this machine. */
+    /** All exports of this host. */
     static List<NfsExport> all() throws IOException {
         return Files.exists(LIST) ? decode(Files.readString(LIST)) : List.of();
     }

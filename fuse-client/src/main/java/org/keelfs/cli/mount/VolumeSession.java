@@ -8,8 +8,8 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Owner;
-import org.keelfs.cli.host.Places;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.api.Call;
@@ -48,7 +48,8 @@ final class VolumeSession implements AutoCloseable {
         @Nullable String volume;
 
         VolumeSession open() throws IOException {
-            var settings = new ClientSettings(config == null ? Places.of(dir).client() : config);
+            var settings =
+                    new ClientSettings(config == null ? InstallPaths.of(dir).client() : config);
             if (volume != null) {
                 settings.set("volume", volume);
             }

@@ -21,6 +21,7 @@ public final class CheckedOutput extends OutputStream {
         this.to = to;
     }
 
+    /** A command that writes to standard output, and returns its exit code. */
     public interface Program {
         /** Returns its exit code. */
         int run();

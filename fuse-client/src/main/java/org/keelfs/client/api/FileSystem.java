@@ -83,7 +83,7 @@ public interface FileSystem {
     /**
      * Writes all that remains in {@code source}.
      *
-     * @param flags of the write request: open flags in force (O_APPEND 0x400, O_SYNC, O_DSYNC,
+     * @param flags of the write request: open flags in effect (O_APPEND 0x400, O_SYNC, O_DSYNC,
      *     O_DIRECT)
      * @param killSuidGid clear setuid and setgid, as WRITE_KILL_SUIDGID asks
      * @param fromPageCache write-back of a mapped page (WRITE_CACHE): the caller is unknown, and a

@@ -148,8 +148,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private boolean readPiece(
             FilePages first, long offset, ByteBuffer target, boolean mayBlock, long deadlineNs) {
         FilePages file = first;
-        long from = RunSplitter.placeOf(offset);
-        long end = RunSplitter.placeEnd(offset + target.remaining());
+        long from = RunSplitter.sectorOf(offset);
+        long end = RunSplitter.sectorEnd(offset + target.remaining());
         boolean planned = false;
         boolean again = false;
         boolean missed = false;
@@ -227,7 +227,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         if (file == null || file.parked) {
             return false;
         }
-        long end = RunSplitter.placeEnd(size);
+        long end = RunSplitter.sectorEnd(size);
         try (var _ = file.lock.hold()) {
             return file.firstMissing(0, end) == end;
         }
@@ -242,7 +242,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
                                         fetches.add(
                                                 fetcher.begin(
                                                         pages(inode),
-                                                        RunSplitter.placeEnd(size)))));
+                                                        RunSplitter.sectorEnd(size)))));
         return CompletableFuture.allOf(fetches.toArray(CompletableFuture<?>[]::new));
     }
 
@@ -372,7 +372,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     @Override
     public void trim(InodeId inode, long from, long to) {
         // Erase the whole last sector: a truncation may have dropped its unsent zeros.
-        long end = RunSplitter.placeEnd(to) << RunSplitter.SECTOR_SHIFT;
+        long end = RunSplitter.sectorEnd(to) << RunSplitter.SECTOR_SHIFT;
         pinned(inode, file -> eraser.punch(file, from, end, deadline()));
     }
 

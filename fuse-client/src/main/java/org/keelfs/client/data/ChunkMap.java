@@ -29,7 +29,7 @@ final class ChunkMap {
         return waits.await(io.find(inode, fromIndex, CHUNKS_MAX), deadlineNs, "map of " + inode);
     }
 
-    /** The places {@code [from, end)} that may lie in chunks, ascending. */
+    /** The sector indexes {@code [from, end)} that may lie in chunks, ascending. */
     Runs runs(InodeId inode, long from, long end, long deadlineNs) {
         return new Runs(inode, from, end, deadlineNs);
     }
@@ -40,7 +40,7 @@ final class ChunkMap {
         private final long end;
         private final long deadlineNs;
 
-        /** Everything in front of this place was returned. */
+        /** Everything in front of this sector index was returned. */
         private long from;
 
         private Runs(InodeId inode, long from, long end, long deadlineNs) {
@@ -66,13 +66,13 @@ final class ChunkMap {
             List<ChunkRun> runs = new ArrayList<>(indexes.size());
             for (long index : indexes) {
                 if (index <= last) {
-                    long first = Math.max(from, splitter.placeIn(index, 0));
-                    long behind = Math.min(end, splitter.placeIn(index + 1, 0));
+                    long first = Math.max(from, splitter.sectorIn(index, 0));
+                    long behind = Math.min(end, splitter.sectorIn(index + 1, 0));
                     runs.addAll(splitter.split(first, behind, Integer.MAX_VALUE));
                 }
             }
             boolean isLast = indexes.size() < CHUNKS_MAX || indexes.getLast() >= last;
-            from = isLast ? end : splitter.placeIn(indexes.getLast() + 1, 0);
+            from = isLast ? end : splitter.sectorIn(indexes.getLast() + 1, 0);
             return runs;
         }
     }

@@ -43,8 +43,8 @@ final class DataSeeker {
     private final class Seek {
         private final FilePages file;
         private final long offset;
-        private final long firstPlace;
-        private final long lastPlace;
+        private final long firstSector;
+        private final long lastSector;
         private final long deadlineNs;
         private final NavigableMap<Long, Long> dirty;
 
@@ -57,41 +57,41 @@ final class DataSeeker {
         Seek(FilePages file, long offset, long size, long deadlineNs) {
             this.file = file;
             this.offset = offset;
-            this.firstPlace = RunSplitter.placeOf(offset);
-            this.lastPlace = RunSplitter.placeOf(size - 1);
+            this.firstSector = RunSplitter.sectorOf(offset);
+            this.lastSector = RunSplitter.sectorOf(size - 1);
             this.deadlineNs = deadlineNs;
-            this.dirty = file.dirtyFrom(firstPlace);
+            this.dirty = file.dirtyFrom(firstSector);
         }
 
         long run(boolean data) {
-            long last = splitter.chunkIndex(lastPlace);
-            for (long index = splitter.chunkIndex(firstPlace); index <= last; index++) {
+            long last = splitter.chunkIndex(lastSector);
+            for (long index = splitter.chunkIndex(firstSector); index <= last; index++) {
                 long next = nextChunk(index);
                 if (!data && next > index) {
-                    return offsetOf(splitter.placeIn(index, 0));
+                    return offsetOf(splitter.sectorIn(index, 0));
                 }
                 if (next > last) {
                     return -1;
                 }
-                long place = placeIn(next, data);
-                if (place >= 0) {
-                    return place > lastPlace ? -1 : offsetOf(place);
+                long sectorIndex = sectorIn(next, data);
+                if (sectorIndex >= 0) {
+                    return sectorIndex > lastSector ? -1 : offsetOf(sectorIndex);
                 }
                 index = next;
             }
             return -1;
         }
 
-        private long offsetOf(long place) {
-            return Math.max(offset, place << RunSplitter.SECTOR_SHIFT);
+        private long offsetOf(long sectorIndex) {
+            return Math.max(offset, sectorIndex << RunSplitter.SECTOR_SHIFT);
         }
 
-        /** The first place with data, or without, in a chunk, or -1. */
-        private long placeIn(long index, boolean data) {
+        /** The first sector index with data, or without, in a chunk, or -1. */
+        private long sectorIn(long index, boolean data) {
             WantAnswer opened = open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
             BitSet map = map(index, opened, dirty, deadlineNs);
-            long base = splitter.placeIn(index, 0);
-            int from = (int) Math.max(0, firstPlace - base);
+            long base = splitter.sectorIn(index, 0);
+            int from = (int) Math.max(0, firstSector - base);
             int at = data ? map.nextSetBit(from) : map.nextClearBit(from);
             return at >= 0 && at < splitter.chunkSectors() ? base + at : -1;
         }
@@ -101,7 +101,7 @@ final class DataSeeker {
          * create. A very large number when there is none.
          */
         private long nextChunk(long index) {
-            Long block = dirty.ceilingKey(splitter.placeIn(index, 0) >> PageBlock.SHIFT);
+            Long block = dirty.ceilingKey(splitter.sectorIn(index, 0) >> PageBlock.SHIFT);
             long written =
                     block == null ? Long.MAX_VALUE : splitter.chunkIndex(block << PageBlock.SHIFT);
             if (written == index || isKnown(index)) {
@@ -136,7 +136,7 @@ final class DataSeeker {
     /** Number of sectors with data in these chunks. Opens the chunks for this use. */
     long allocated(FilePages file, long first, long end, ChunkIo.Use use, long deadlineNs) {
         long count = 0;
-        NavigableMap<Long, Long> dirty = file.dirtyFrom(splitter.placeIn(first, 0));
+        NavigableMap<Long, Long> dirty = file.dirtyFrom(splitter.sectorIn(first, 0));
         for (long from = first; from < end; from += ChunkMap.CHUNKS_MAX) {
             List<Long> indexes = new ArrayList<>();
             for (long i = from; i < Math.min(end, from + ChunkMap.CHUNKS_MAX); i++) {
@@ -162,7 +162,7 @@ final class DataSeeker {
                 map.set(stamp.run().first(), stamp.run().end(), !stamp.hole());
             }
         }
-        overlay(dirty, splitter.placeIn(index, 0), map);
+        overlay(dirty, splitter.sectorIn(index, 0), map);
         return map;
     }
 

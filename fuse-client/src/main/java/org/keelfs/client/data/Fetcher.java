@@ -100,7 +100,7 @@ final class Fetcher {
             }
             for (ChunkRun piece :
                     splitter.split(window.from(), window.end(), RunSplitter.RUN_SECTORS_MAX)) {
-                long at = splitter.placeIn(piece.chunkIndex(), piece.run().first());
+                long at = splitter.sectorIn(piece.chunkIndex(), piece.run().first());
                 if (!aheadRuns.tryAcquire()) {
                     break;
                 }
@@ -115,8 +115,8 @@ final class Fetcher {
     }
 
     /**
-     * Fetches the missing sectors in front of this place. After a failure the reader that needs a
-     * sector fetches it again.
+     * Fetches the missing sectors in front of this sector index. After a failure the reader that
+     * needs a sector fetches it again.
      *
      * @return completes, never with a failure, when no fetch is in progress any more
      */
@@ -176,9 +176,9 @@ final class Fetcher {
         }
     }
 
-    private static @Nullable FetchOp covering(List<FetchOp> ops, long place) {
+    private static @Nullable FetchOp covering(List<FetchOp> ops, long sectorIndex) {
         for (FetchOp op : ops) {
-            if (op.overlaps(place, place + 1)) {
+            if (op.overlaps(sectorIndex, sectorIndex + 1)) {
                 return op;
             }
         }
@@ -267,10 +267,10 @@ final class Fetcher {
     private void enter(FetchOp op, int[] frames, FrameList unused) {
         FilePages file = op.file;
         for (int i = 0; i < frames.length; i++) {
-            long place = op.from + i;
-            if (!file.gone && !op.isOutdated(i) && !file.isPresent(place)) {
-                PageBlock block = file.block(place);
-                block.put((int) (place & 63), frames[i]);
+            long sectorIndex = op.from + i;
+            if (!file.gone && !op.isOutdated(i) && !file.isPresent(sectorIndex)) {
+                PageBlock block = file.block(sectorIndex);
+                block.put((int) (sectorIndex & 63), frames[i]);
                 block.referenced = true;
                 cache.add(block);
             } else if (frames[i] != PageBlock.HOLE) {
@@ -291,7 +291,7 @@ final class Fetcher {
                 spare = cache.take(sectorsWithData(values), deadlineNs);
                 decryptInto(op, chunk, values, frames, spare);
                 if (!bad.isEmpty()) {
-                    io.restore(chunk, values, bad);
+                    io.repairSectors(chunk, values, bad);
                 }
                 return spare;
             } catch (DamagedSectorException e) {

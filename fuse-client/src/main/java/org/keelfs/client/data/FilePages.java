@@ -107,30 +107,31 @@ final class FilePages {
                 return Long.MAX_VALUE;
             }
             PageBlock first = dirtyBlocks.firstEntry().getValue();
-            long place =
+            long sectorIndex =
                     (first.number << PageBlock.SHIFT) + Long.numberOfTrailingZeros(first.dirty);
-            return Math.max(storedEnd.get(), place << RunSplitter.SECTOR_SHIFT);
+            return Math.max(storedEnd.get(), sectorIndex << RunSplitter.SECTOR_SHIFT);
         }
     }
 
-    boolean isPresent(long place) {
-        PageBlock block = blocks.get(place >> PageBlock.SHIFT);
-        return block != null && (block.present >>> (place & 63) & 1) != 0;
+    boolean isPresent(long sectorIndex) {
+        PageBlock block = blocks.get(sectorIndex >> PageBlock.SHIFT);
+        return block != null && (block.present >>> (sectorIndex & 63) & 1) != 0;
     }
 
-    /** The first place of {@code [from, end)} that is not in memory, or {@code end}. */
+    /** The first sector index of {@code [from, end)} that is not in memory, or {@code end}. */
     long firstMissing(long from, long end) {
         return scan(from, end, false);
     }
 
-    /** The first place of {@code [from, end)} that is in memory, or {@code end}. */
+    /** The first sector index of {@code [from, end)} that is in memory, or {@code end}. */
     long firstPresent(long from, long end) {
         return scan(from, end, true);
     }
 
     /**
-     * End of a fetch that begins at the missing place {@code at}. The fetch may read a few present
-     * sectors again to stay in one piece, but no sectors whose content at the nodes is in doubt.
+     * End of a fetch that begins at the missing sector index {@code at}. The fetch may read a few
+     * present sectors again to stay in one piece, but no sectors whose content at the nodes is in
+     * doubt.
      */
     long fetchEnd(long at, long end) {
         long stop = firstPresent(at, end);
@@ -167,8 +168,8 @@ final class FilePages {
         return end;
     }
 
-    PageBlock block(long place) {
-        long number = place >> PageBlock.SHIFT;
+    PageBlock block(long sectorIndex) {
+        long number = sectorIndex >> PageBlock.SHIFT;
         PageBlock last = lastBlock;
         if (last != null && last.number == number) {
             return last;
@@ -182,14 +183,14 @@ final class FilePages {
     void copyOut(long offset, ByteBuffer target) {
         @Nullable PageBlock block = null;
         while (target.hasRemaining()) {
-            long place = RunSplitter.placeOf(offset);
+            long sectorIndex = RunSplitter.sectorOf(offset);
             int within = (int) (offset & (SECTOR - 1));
             int length = Math.min(SECTOR - within, target.remaining());
-            if (block == null || block.number != place >> PageBlock.SHIFT) {
-                block = block(place);
+            if (block == null || block.number != sectorIndex >> PageBlock.SHIFT) {
+                block = block(sectorIndex);
                 block.referenced = true;
             }
-            int frame = block.frame((int) (place & 63));
+            int frame = block.frame((int) (sectorIndex & 63));
             int at = target.position();
             if (frame == PageBlock.HOLE) {
                 target.put(at, ZEROS, 0, length);
@@ -208,9 +209,9 @@ final class FilePages {
      * @param spare provides a frame if one is needed
      * @return number of new dirty frames: 0 or 1
      */
-    int write(long place, int within, ByteBuffer source, int length, FrameList spare) {
-        PageBlock block = block(place);
-        int index = (int) (place & 63);
+    int write(long sectorIndex, int within, ByteBuffer source, int length, FrameList spare) {
+        PageBlock block = block(sectorIndex);
+        int index = (int) (sectorIndex & 63);
         long bit = 1L << index;
         boolean present = (block.present & bit) != 0;
         int old = present ? block.frame(index) : PageBlock.HOLE;
@@ -244,14 +245,14 @@ final class FilePages {
     }
 
     /**
-     * The present dirty sectors from the block of this place on: for each block number one bit a
-     * sector. Takes the lock.
+     * The present dirty sectors from the block of this sector index on: for each block number one
+     * bit a sector. Takes the lock.
      */
-    NavigableMap<Long, Long> dirtyFrom(long place) {
+    NavigableMap<Long, Long> dirtyFrom(long sectorIndex) {
         var sectors = new TreeMap<Long, Long>();
         try (var _ = lock.hold()) {
             dirtyBlocks
-                    .tailMap(place >> PageBlock.SHIFT)
+                    .tailMap(sectorIndex >> PageBlock.SHIFT)
                     .forEach((number, block) -> sectors.put(number, block.dirty));
         }
         return sectors;

@@ -27,7 +27,7 @@ final class PageBlock {
 
     final FilePages file;
 
-    /** Place of its first sector, divided by 64. */
+    /** Sector index of its first sector, divided by 64. */
     final long number;
 
     long present;

@@ -50,7 +50,7 @@ final class RangeEraser {
         if (newSize >= oldSize) {
             return;
         }
-        long keptEnd = RunSplitter.placeEnd(newSize);
+        long keptEnd = RunSplitter.sectorEnd(newSize);
         try {
             drop(file, keptEnd, Long.MAX_VALUE, deadlineNs);
             if (newSize % SECTOR != 0) {
@@ -73,8 +73,8 @@ final class RangeEraser {
         if (from >= to) {
             return;
         }
-        long firstWhole = RunSplitter.placeEnd(from);
-        long wholeEnd = RunSplitter.placeOf(to);
+        long firstWhole = RunSplitter.sectorEnd(from);
+        long wholeEnd = RunSplitter.sectorOf(to);
         if (firstWhole > wholeEnd) {
             zeroPart(file, from, to, deadlineNs);
             return;
@@ -99,8 +99,8 @@ final class RangeEraser {
      */
     void replaced(FilePages file, long firstChunk, long endChunk, long deadlineNs) {
         io.forgetChunks(file.inode, firstChunk, endChunk);
-        long from = splitter.placeIn(firstChunk, 0);
-        drop(file, from, splitter.placeIn(endChunk, 0), deadlineNs);
+        long from = splitter.sectorIn(firstChunk, 0);
+        drop(file, from, splitter.sectorIn(endChunk, 0), deadlineNs);
         resetStream(file);
     }
 
@@ -115,8 +115,8 @@ final class RangeEraser {
         if (from >= to) {
             return;
         }
-        long place = RunSplitter.placeOf(from);
-        while (!isHoleOrFetch(file, place, deadlineNs)) {
+        long sectorIndex = RunSplitter.sectorOf(from);
+        while (!isHoleOrFetch(file, sectorIndex, deadlineNs)) {
             var zeros = ByteBuffer.allocate((int) (to - from));
             var outcome = writeBuffer.put(file, from, zeros, Long.MAX_VALUE, true, deadlineNs);
             if (outcome == WriteBuffer.Outcome.TAKEN) {
@@ -129,17 +129,18 @@ final class RangeEraser {
     }
 
     /** Whether the sector is a hole. Fetches it if that is not known. */
-    private boolean isHoleOrFetch(FilePages file, long place, long deadlineNs) {
+    private boolean isHoleOrFetch(FilePages file, long sectorIndex, long deadlineNs) {
         for (; ; ) {
             try (var _ = file.lock.hold()) {
                 if (file.gone) {
                     throw new FsException(Errno.ESTALE, "lease of " + file.inode + " went away");
                 }
-                if (file.isPresent(place)) {
-                    return file.block(place).frame((int) (place & 63)) == PageBlock.HOLE;
+                if (file.isPresent(sectorIndex)) {
+                    return file.block(sectorIndex).frame((int) (sectorIndex & 63))
+                            == PageBlock.HOLE;
                 }
             }
-            fetcher.fetch(file, place, place + 1, deadlineNs);
+            fetcher.fetch(file, sectorIndex, sectorIndex + 1, deadlineNs);
         }
     }
 

@@ -1,8 +1,8 @@
 package org.keelfs.client.data;
 
 /**
- * Decides how far to read ahead for a sequential reader. Pure arithmetic over places. The kernel
- * sends several requests of one stream at once, and they may arrive out of order.
+ * Decides how far to read ahead for a sequential reader. Pure arithmetic over sector indexes. The
+ * kernel sends several requests of one stream at once, and they may arrive out of order.
  */
 final class ReadAhead {
     /**
@@ -23,7 +23,7 @@ final class ReadAhead {
         /** Where a sequential reader would continue. */
         private long next;
 
-        /** Everything in front of this place was requested. */
+        /** Everything in front of this sector index was requested. */
         private long issuedEnd;
 
         private int window;
@@ -34,10 +34,10 @@ final class ReadAhead {
          */
         private long grownAt;
 
-        /** Behind this place the nodes had nothing: the end of the file, or a hole. */
+        /** Behind this sector index the nodes had nothing: the end of the file, or a hole. */
         private long emptyFrom = Long.MAX_VALUE;
 
-        /** According to the nodes nothing is written from this place on. */
+        /** According to the nodes nothing is written from this sector index on. */
         void onEmpty(long from) {
             emptyFrom = Math.min(emptyFrom, from);
         }
@@ -50,7 +50,7 @@ final class ReadAhead {
         }
     }
 
-    /** Places to fetch now. Empty when {@code from == end}. */
+    /** Sector indexes to fetch now. Empty when {@code from == end}. */
     record Window(long from, long end) {
         static final Window NONE = new Window(0, 0);
 

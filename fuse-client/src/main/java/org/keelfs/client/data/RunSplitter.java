@@ -5,8 +5,8 @@ import java.util.List;
 import org.keelfs.model.SectorRun;
 
 /**
- * Arithmetic of ranges. A file is a line of sectors, cut into chunks. A <i>place</i> is the number
- * of a sector in its file. Immutable.
+ * Arithmetic of ranges. A file is a line of sectors, cut into chunks. A <i>sector index</i> is the
+ * number of a sector in its file. Immutable.
  */
 final class RunSplitter {
     static final int SECTOR = SectorRun.SECTOR_BYTES;
@@ -29,30 +29,30 @@ final class RunSplitter {
     }
 
     /** The sector that holds this byte. */
-    static long placeOf(long offset) {
+    static long sectorOf(long offset) {
         return offset >>> SECTOR_SHIFT;
     }
 
-    /** The place behind the sector of the last byte in front of {@code end}. */
-    static long placeEnd(long end) {
+    /** The sector index behind the sector of the last byte in front of {@code end}. */
+    static long sectorEnd(long end) {
         return (end + SECTOR - 1) >>> SECTOR_SHIFT;
     }
 
-    long chunkIndex(long place) {
-        return place / chunkSectors;
+    long chunkIndex(long sectorIndex) {
+        return sectorIndex / chunkSectors;
     }
 
-    int sectorInChunk(long place) {
-        return (int) (place % chunkSectors);
+    int sectorInChunk(long sectorIndex) {
+        return (int) (sectorIndex % chunkSectors);
     }
 
-    long placeIn(long chunkIndex, int sector) {
+    long sectorIn(long chunkIndex, int sector) {
         return chunkIndex * chunkSectors + sector;
     }
 
     /**
-     * Cuts the places {@code [from, end)} into runs, each within one chunk and of at most {@code
-     * sectorsMax}.
+     * Cuts the sector indexes {@code [from, end)} into runs, each within one chunk and of at most
+     * {@code sectorsMax}.
      */
     List<ChunkRun> split(long from, long end, int sectorsMax) {
         var runs = new ArrayList<ChunkRun>();

@@ -6,11 +6,11 @@ package org.keelfs.client.data;
  */
 final class StoredEnd {
     /** The writes before a flush: their highest end in bytes, and the truncations before them. */
-    record Mark(long end, int truncations) {}
+    record Mark(long end, int truncateBarrier) {}
 
     private long written;
     private long stored;
-    private int truncations;
+    private int truncateBarrier;
 
     /** The highest end of the writes before the last flush that succeeded, in bytes. */
     long get() {
@@ -24,17 +24,17 @@ final class StoredEnd {
     void onTruncation(long size) {
         written = Math.min(written, size);
         stored = Math.min(stored, size);
-        truncations++;
+        truncateBarrier++;
     }
 
     /** A flush of all dirty sectors begins. */
     Mark mark() {
-        return new Mark(written, truncations);
+        return new Mark(written, truncateBarrier);
     }
 
     /** That flush has succeeded. */
     void onStored(Mark mark) {
-        if (mark.truncations == truncations) {
+        if (mark.truncateBarrier == truncateBarrier) {
             stored = Math.max(stored, mark.end);
         }
     }

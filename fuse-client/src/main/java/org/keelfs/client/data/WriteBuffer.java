@@ -64,8 +64,8 @@ final class WriteBuffer {
             boolean mayWait,
             long deadlineNs) {
         long end = offset + source.remaining();
-        long from = RunSplitter.placeOf(offset);
-        int sectors = (int) (RunSplitter.placeEnd(end) - from);
+        long from = RunSplitter.sectorOf(offset);
+        int sectors = (int) (RunSplitter.sectorEnd(end) - from);
         if (!enter(file, sectors, mayWait, deadlineNs)) {
             return Outcome.WOULD_WAIT;
         }
@@ -165,11 +165,12 @@ final class WriteBuffer {
     }
 
     /**
-     * The place of a partly written sector whose rest has to be read first, or a negative number.
+     * The sector index of a partly written sector whose rest has to be read first, or a negative
+     * number.
      */
     private static long missingEdge(FilePages file, long offset, long end, long sizeBefore) {
-        long first = RunSplitter.placeOf(offset);
-        long last = RunSplitter.placeOf(end - 1);
+        long first = RunSplitter.sectorOf(offset);
+        long last = RunSplitter.sectorOf(end - 1);
         if (offset % SECTOR != 0 && mustRead(file, first, sizeBefore)) {
             return first;
         }
@@ -186,29 +187,29 @@ final class WriteBuffer {
         boolean inRow =
                 missing >= ROW_SECTORS
                         && file.firstMissing(missing - ROW_SECTORS, missing) == missing;
-        long end = Math.min(missing + AHEAD_SECTORS, RunSplitter.placeEnd(sizeBefore));
+        long end = Math.min(missing + AHEAD_SECTORS, RunSplitter.sectorEnd(sizeBefore));
         return inRow ? new ReadAhead.Window(missing, end) : ReadAhead.Window.NONE;
     }
 
-    private static boolean mustRead(FilePages file, long place, long sizeBefore) {
-        return place << RunSplitter.SECTOR_SHIFT < sizeBefore && !file.isPresent(place);
+    private static boolean mustRead(FilePages file, long sectorIndex, long sizeBefore) {
+        return sectorIndex << RunSplitter.SECTOR_SHIFT < sizeBefore && !file.isPresent(sectorIndex);
     }
 
     /** Returns the number of permits that are in use now. */
     private int take(FilePages file, long offset, ByteBuffer source, FrameList spare) {
         long end = offset + source.remaining();
-        file.outdateFetches(RunSplitter.placeOf(offset), RunSplitter.placeEnd(end));
+        file.outdateFetches(RunSplitter.sectorOf(offset), RunSplitter.sectorEnd(end));
         file.storedEnd.onWrite(end);
         int used = 0;
         @Nullable PageBlock last = null;
         for (long at = offset; at < end; ) {
-            long place = RunSplitter.placeOf(at);
+            long sectorIndex = RunSplitter.sectorOf(at);
             int within = (int) (at & (SECTOR - 1));
             int length = (int) Math.min(SECTOR - within, end - at);
-            used += file.write(place, within, source, length, spare);
+            used += file.write(sectorIndex, within, source, length, spare);
             at += length;
-            if (last == null || last.number != place >> PageBlock.SHIFT) {
-                last = file.block(place);
+            if (last == null || last.number != sectorIndex >> PageBlock.SHIFT) {
+                last = file.block(sectorIndex);
                 cache.add(last);
             }
         }

@@ -320,20 +320,20 @@ public final class DirectoryOperations {
 
     /**
      * Reads the names of a directory into the cache; of a large one only the first. A mount that
-     * takes turns with others reads only the names that are new since its last turn.
+     * takes time slices with others reads only the names that are new since its last time slice.
      */
     private void load(InodeId inode) {
         CachedDirectory cached = cache.directory(inode);
         long ticket = cached.ticket();
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;
-        boolean inTurns = !known && leases.isContended(inode);
-        NameFilter seen = inTurns ? cache.namesSeen(inode) : null;
+        boolean inTimeSlices = !known && leases.isContended(inode);
+        NameFilter seen = inTimeSlices ? cache.namesSeen(inode) : null;
         long position = seen == null ? 0 : seen.listedTo();
         for (int pages = 0; !known && pages < LOAD_PAGES_MAX; pages++) {
             DirectoryPage page = fetch(entriesBehind(inode, position));
             known = page.end();
             position = known ? page.lastPosition() : page.endsAt();
-            if (inTurns && seen == null && !known) {
+            if (inTimeSlices && seen == null && !known) {
                 seen = cache.beginNamesSeen(inode);
             }
             if (seen != null) {

@@ -87,7 +87,7 @@ public final class WriteBacks {
 
     /**
      * Drops the bytes of closed files that are gone. Another mount may have removed such a file,
-     * and kept it for a moment when the last handle here was closed ({@link KeptFiles}).
+     * and kept it for a moment when the last handle here was closed ({@link UnlinkGrace}).
      */
     private void dropGone() {
         for (InodeId inode : unsent) {

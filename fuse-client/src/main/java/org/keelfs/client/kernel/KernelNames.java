@@ -45,8 +45,8 @@ public final class KernelNames {
     static final long ON_ITS_WAY_NS = 10_000_000;
 
     /**
-     * On a busy machine it may take longer. So names that were told shortly before expire again
-     * after these pauses. Files that were removed or replaced do not depend on that ({@link
+     * On a busy host it may take longer. So names that were told shortly before expire again after
+     * these pauses. Files that were removed or replaced do not depend on that ({@link
      * LatestLookups}).
      */
     private static final long[] AGAIN_NS = {50_000_000, 200_000_000, 1_000_000_000};

@@ -36,7 +36,7 @@ public final class MovedFiles {
     /** Numbers of renameat and renameat2 on arm64 and others (asm-generic/unistd.h). */
     private static final Set<String> GENERIC_RENAMES = Set.of("38", "276");
 
-    /** A thread that has sent a request sleeps within this time, also on a busy machine. */
+    /** A thread that has sent a request sleeps within this time, also on a busy host. */
     private static final long ASLEEP_NS = 1_000_000_000;
 
     private static final long LOOK_AGAIN_NS = 100_000;

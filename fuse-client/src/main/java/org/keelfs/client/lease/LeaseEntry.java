@@ -26,7 +26,7 @@ final class LeaseEntry implements AutoCloseable {
     /** Pause between attempts to return a lease while the nodes or the server do not answer. */
     private static final long RETURN_AGAIN_NS = 500_000_000;
 
-    /** In this time a program takes an answer, also on a busy machine. */
+    /** In this time a program takes an answer, also on a busy host. */
     private static final long ANSWER_NS = 1_000_000_000;
 
     /**
@@ -36,7 +36,7 @@ final class LeaseEntry implements AutoCloseable {
     private static final long ANSWER_AFTER_FORGET_NS = 50_000_000;
 
     /** A busy writer keeps a contended lease for this long after its recall. */
-    private static final long TURN_NS = 20_000_000;
+    private static final long TIME_SLICE_NS = 20_000_000;
 
     /** A program in a loop comes back within this time. */
     private static final long IDLE_NS = 300_000;
@@ -212,7 +212,7 @@ final class LeaseEntry implements AutoCloseable {
                 && holder.mode() == LeaseMode.WRITE
                 && isContended()
                 && isBusy()) {
-            holder.beginLastTurn();
+            holder.beginLastTimeSlice();
         }
         return begins;
     }
@@ -221,13 +221,15 @@ final class LeaseEntry implements AutoCloseable {
         return !holder.isIdle() || busyUntilNs - System.nanoTime() > 0;
     }
 
-    /** Waits until the writer pauses, or its turn is over. */
-    void awaitEndOfTurn() {
+    /** Waits until the writer pauses, or its time slice is over. */
+    void awaitEndOfTimeSlice() {
         long beganNs = System.nanoTime();
         while (true) {
             try (LeaseEntry _ = lock()) {
-                if (!holder.isInLastTurn() || !isBusy() || System.nanoTime() - beganNs >= TURN_NS) {
-                    holder.endTurn();
+                if (!holder.isInLastTimeSlice()
+                        || !isBusy()
+                        || System.nanoTime() - beganNs >= TIME_SLICE_NS) {
+                    holder.endTimeSlice();
                     return;
                 }
             }

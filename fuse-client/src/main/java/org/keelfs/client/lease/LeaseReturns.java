@@ -123,7 +123,7 @@ public final class LeaseReturns {
     private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
-        entry.awaitEndOfTurn();
+        entry.awaitEndOfTimeSlice();
         // A call may be opening the file for writing. READ must not stay in that case.
         if (!entry.awaitEndOfCalls()) {
             return;

@@ -45,7 +45,7 @@ public final class FileLocks {
 
     /**
      * @param blocking runs tasks that wait, each on its own thread
-     * @param host number that tells process ids of this machine from those of others
+     * @param host number that tells process ids of this host from those of others
      */
     public FileLocks(
             MetadataSession session, Executor blocking, int host, long operationTimeoutMs) {
@@ -138,7 +138,7 @@ public final class FileLocks {
 
     /**
      * A lock that forbids the wanted one, or null. Its owner and process id are 0 when they mean
-     * nothing on this machine. Waits.
+     * nothing on this host. Waits.
      */
     public @Nullable RangeLock conflict(LockWant want) {
         check(want.handle());
@@ -309,7 +309,7 @@ public final class FileLocks {
         }
     }
 
-    /** A process of this machine whose lock others wait for; 0: none. For messages. */
+    /** A process of this host whose lock others wait for; 0: none. For messages. */
     public int holderHere(InodeId inode) {
         LockedInode s = inodes.find(inode);
         if (s == null) {
@@ -325,7 +325,7 @@ public final class FileLocks {
         }
     }
 
-    /** The process id in a lock; 0 for a process of another machine. */
+    /** The process id in a lock; 0 for a process of another host. */
     public int pid(RangeLock lock) {
         return (int) (lock.process() >> 32) == host ? (int) lock.process() : 0;
     }

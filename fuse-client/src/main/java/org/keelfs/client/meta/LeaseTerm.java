@@ -5,7 +5,7 @@ import org.keelfs.base.Clock;
 
 /** The time for which a mount may use its leases. Thread-safe. */
 final class LeaseTerm {
-    /** The margin of the leases covers shorter sleeps of the machine. */
+    /** The margin of the leases covers shorter sleeps of the host. */
     private static final long SLEEP_MIN_NS = 1_000_000_000L;
 
     private final Clock clock;
@@ -42,7 +42,7 @@ final class LeaseTerm {
         untilNs.set(clock.sinceBootNs());
     }
 
-    /** Whether the machine has slept since this method last said so. */
+    /** Whether the host has slept since this method last said so. */
     boolean hasSlept() {
         long asleepNs = asleepNs();
         if (asleepNs - asleepBeforeNs <= SLEEP_MIN_NS) {
@@ -52,7 +52,7 @@ final class LeaseTerm {
         return true;
     }
 
-    /** How long the machine has slept since its start. */
+    /** How long the host has slept since its start. */
     private long asleepNs() {
         return clock.sinceBootNs() - clock.nanoTime();
     }

@@ -31,8 +31,6 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.ForceReply;
-import org.keelfs.wire.proto.MetadataProto.ForceRequest;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -42,6 +40,8 @@ import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,7 +60,7 @@ public final class MetadataSession implements AutoCloseable {
     /** Longest pause. A restarted server is found within this time. */
     private static final long BACK_OFF_MAX_MS = 500;
 
-    /** Time between heartbeats while answered commands are not forced. */
+    /** Time between heartbeats while answered commands are not synced. */
     private static final long BUSY_RENEW_MS = 1_000;
 
     /** A call that makes sense in every session. */
@@ -151,7 +151,7 @@ public final class MetadataSession implements AutoCloseable {
         return current().volume;
     }
 
-    /** Nanoseconds for which leases may still be used, also if the machine sleeps, or 0. */
+    /** Nanoseconds for which leases may still be used, also if the host sleeps, or 0. */
     public long leasesLeftNs() {
         return Math.max(0, term.leftNs());
     }
@@ -308,7 +308,7 @@ public final class MetadataSession implements AutoCloseable {
      * and their outcome is unknown.
      *
      * @param onArrival as for {@link #call}
-     * @param force whether {@link #force} will follow. The server may then save that round trip
+     * @param sync whether {@link #sync} will follow. The server may then save that round trip
      * @param refusedMaxMs after this time they end with EIO, if the server has answered each
      *     attempt, and has done nothing
      */
@@ -316,7 +316,7 @@ public final class MetadataSession implements AutoCloseable {
             long sessionId,
             List<Command> commands,
             Consumer<SubmitReply> onArrival,
-            boolean force,
+            boolean sync,
             long refusedMaxMs) {
         long beganNs = System.nanoTime();
         boolean mayBeDone = false;
@@ -327,12 +327,12 @@ public final class MetadataSession implements AutoCloseable {
         long first = in.commands.begin(commands.size());
         long backOffMs = BACK_OFF_MS;
         while (isCurrent(in.id) && !closed) {
-            SubmitRequest request = in.request(first, commands, force);
+            SubmitRequest request = in.request(first, commands, sync);
             try {
                 var reply =
                         ServerRecovery.submit(rpc, request, config.operationTimeoutMs(), onArrival);
                 if (in.commands.onAnswered(request, reply.getPosition())) {
-                    in.commands.onForced(request.getServerIncarnation(), reply.getForcedPosition());
+                    in.commands.onSynced(request.getServerIncarnation(), reply.getSyncedPosition());
                     in.learnPool(reply);
                     return reply.getResultsList();
                 }
@@ -370,30 +370,30 @@ public final class MetadataSession implements AutoCloseable {
         return current().pool;
     }
 
-    /** Forces all answered commands to disk. EIO when their session is gone. */
-    public void force() {
+    /** Syncs all answered commands to disk. EIO when their session is gone. */
+    public void sync() {
         OpenSession in = current();
         if (in.commands.isEmpty()) {
             return;
         }
-        var asked = new AtomicReference<ForceRequest>();
-        ForceReply reply =
+        var asked = new AtomicReference<SyncRequest>();
+        SyncReply reply =
                 call(
-                        RpcMethod.FORCE,
+                        RpcMethod.SYNC,
                         id -> {
                             if (id != in.id) {
                                 throw new FsException(Errno.EIO, "the session was evicted");
                             }
                             // A restarted server has the same commands at other positions.
                             asked.set(
-                                    ForceRequest.newBuilder()
+                                    SyncRequest.newBuilder()
                                             .setServerIncarnation(in.incarnation)
                                             .setPosition(in.commands.position())
                                             .build());
                             return asked.get();
                         },
-                        ForceReply.parser());
-        in.commands.onForced(asked.get().getServerIncarnation(), reply.getForcedPosition());
+                        SyncReply.parser());
+        in.commands.onSynced(asked.get().getServerIncarnation(), reply.getSyncedPosition());
     }
 
     private OpenSession current() {
@@ -500,7 +500,7 @@ public final class MetadataSession implements AutoCloseable {
             listener.onReported(request.getReport());
             serverFull = reply.getDiskFull();
             s.newestIncarnation = reply.getServerIncarnation();
-            s.commands.onForced(reply.getServerIncarnation(), reply.getForcedPosition());
+            s.commands.onSynced(reply.getServerIncarnation(), reply.getSyncedPosition());
             if (s.isBehind() && s.recovering.compareAndSet(false, true)) {
                 blocking.execute(() -> recover(s));
             }

@@ -16,7 +16,7 @@ final class OpenSession {
     final VolumeInfo volume;
     final long leaseTermMs;
     final long renewMs;
-    final UnforcedCommands commands;
+    final UnsyncedCommands commands;
 
     /** Only one task at a time brings a restarted server up to date. */
     final AtomicBoolean recovering = new AtomicBoolean();
@@ -44,7 +44,7 @@ final class OpenSession {
         newestIncarnation = reply.getServerIncarnation();
         incarnation = newestIncarnation;
         reclaimedIncarnation = newestIncarnation;
-        commands = new UnforcedCommands(newestIncarnation);
+        commands = new UnsyncedCommands(newestIncarnation);
         pool = decode(reply.getInodePool());
     }
 
@@ -65,12 +65,12 @@ final class OpenSession {
     }
 
     /** A batch of commands, numbered from {@code first}. */
-    SubmitRequest request(long first, List<Command> batch, boolean force) {
+    SubmitRequest request(long first, List<Command> batch, boolean sync) {
         return SubmitRequest.newBuilder()
                 .setSession(id)
                 .setFirstSequence(first)
                 .addAllCommands(batch)
-                .setForce(force)
+                .setSync(sync)
                 .setAcknowledgedSequence(commands.acknowledged())
                 .setServerIncarnation(incarnation)
                 .build();

@@ -39,13 +39,12 @@ public interface SessionListener {
     void onSessionLost();
 
     /**
-     * The machine was suspended. The kernel's timeouts stood still meanwhile, but the leases did
-     * not.
+     * The host was suspended. The kernel's timeouts stood still meanwhile, but the leases did not.
      */
     void onSuspended();
 
     /**
-     * Another live mount uses the identity of this one: one machine or state directory is a copy of
+     * Another live mount uses the identity of this one: one host or state directory is a copy of
      * the other.
      *
      * @param message names the other mount

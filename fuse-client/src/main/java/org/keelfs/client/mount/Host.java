@@ -11,7 +11,7 @@ final class Host {
 
     private Host() {}
 
-    /** Name of this machine. */
+    /** Name of this host. */
     static String name() {
         try {
             return Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
@@ -20,7 +20,7 @@ final class Host {
         }
     }
 
-    /** The same number for all mounts of one machine since its boot, in one pid namespace. */
+    /** The same number for all mounts of one host since its boot, in one pid namespace. */
     static int number() {
         try {
             String boot = Files.readString(BOOT).strip();

@@ -18,7 +18,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
@@ -308,12 +308,12 @@ final class NamespaceView implements NamespaceTables {
     // ---- rows that no outcome shows
 
     @Override
-    public @Nullable ChunkPlace placeAt(InodeId inode, long index) {
+    public @Nullable ChunkMapEntry mapEntryAt(InodeId inode, long index) {
         throw NotKnown.INSTANCE;
     }
 
     @Override
-    public List<ChunkPlace> placesFrom(InodeId inode, long firstIndex, int limit) {
+    public List<ChunkMapEntry> chunkMapFrom(InodeId inode, long firstIndex, int limit) {
         return List.of();
     }
 
@@ -329,7 +329,7 @@ final class NamespaceView implements NamespaceTables {
     }
 
     @Override
-    public void putPlace(InodeId inode, ChunkPlace place) {
+    public void putMapEntry(InodeId inode, ChunkMapEntry place) {
         throw NotKnown.INSTANCE;
     }
 

@@ -78,7 +78,7 @@ public final class NamespaceWriter {
     private final LocalCommands local;
 
     /** An fsync(2) waits for the commands up to this number. */
-    private long forceUpTo;
+    private long syncUpTo;
 
     /**
      * Whether the queue is empty and no command is being decided. Other threads then skip the lock.
@@ -353,15 +353,15 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Forces all answered commands to disk at the server. EIO when their session is gone. */
-    public void force() {
+    /** Syncs all answered commands to disk at the server. EIO when their session is gone. */
+    public void sync() {
         if (!idle) {
             synchronized (this) {
-                forceUpTo = queue.lastNumber();
-                await(forceUpTo);
+                syncUpTo = queue.lastNumber();
+                await(syncUpTo);
             }
         }
-        session.force();
+        session.sync();
     }
 
     /** Waits until the server knows the truncations of these inodes. */
@@ -444,7 +444,7 @@ public final class NamespaceWriter {
     }
 
     /** A batch, and the session under whose leases it was decided. No other session may send it. */
-    record Next(long session, Batch<IssuedCommand> batch, boolean force) {}
+    record Next(long session, Batch<IssuedCommand> batch, boolean sync) {}
 
     /** Waits for the next batch that must leave. Null: the mount ends. */
     synchronized @Nullable Next awaitNext() {
@@ -452,7 +452,7 @@ public final class NamespaceWriter {
             while (!session.isClosed()) {
                 Batch<IssuedCommand> batch = queue.next(System.nanoTime());
                 if (batch != null) {
-                    return new Next(session.id(), batch, forceUpTo > queue.answered());
+                    return new Next(session.id(), batch, syncUpTo > queue.answered());
                 }
                 TimeUnit.NANOSECONDS.timedWait(this, LOOK_NS);
             }

@@ -20,9 +20,9 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.model.Place;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.ChunkGrant;
@@ -127,7 +127,8 @@ public final class ChunkIo implements AutoCloseable {
     private final ScheduledFuture<?> sweeping;
 
     /** In the order of files, so that forgetting a file costs only its own chunks. */
-    private final ConcurrentNavigableMap<Place, ChunkState> chunks = new ConcurrentSkipListMap<>();
+    private final ConcurrentNavigableMap<ChunkPosition, ChunkState> chunks =
+            new ConcurrentSkipListMap<>();
 
     /**
      * Closed first chunks of files, of which every replica has everything. This mount goes on in
@@ -176,8 +177,8 @@ public final class ChunkIo implements AutoCloseable {
             WholeChunk whole = want.chunkIndex == 0 ? closed.remove(want.inode) : null;
             ChunkState state =
                     chunks.computeIfAbsent(
-                            new Place(want.inode, want.chunkIndex),
-                            place -> new ChunkState(place, whole));
+                            new ChunkPosition(want.inode, want.chunkIndex),
+                            position -> new ChunkState(position, whole));
             state.wantedNs = System.nanoTime();
             return state;
         }
@@ -192,8 +193,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /** The chunks {@code [first, end)} of a file. */
-    private NavigableMap<Place, ChunkState> chunks(InodeId inode, long first, long end) {
-        return chunks.subMap(new Place(inode, first), new Place(inode, end));
+    private NavigableMap<ChunkPosition, ChunkState> chunks(InodeId inode, long first, long end) {
+        return chunks.subMap(new ChunkPosition(inode, first), new ChunkPosition(inode, end));
     }
 
     List<OpenChunk> openChunks() {
@@ -204,7 +205,7 @@ public final class ChunkIo implements AutoCloseable {
         return open(chunks(inode, 0, Long.MAX_VALUE));
     }
 
-    private static List<OpenChunk> open(Map<Place, ChunkState> states) {
+    private static List<OpenChunk> open(Map<ChunkPosition, ChunkState> states) {
         return states.values().stream().map(ChunkState::open).filter(Objects::nonNull).toList();
     }
 
@@ -253,16 +254,16 @@ public final class ChunkIo implements AutoCloseable {
         return left;
     }
 
-    /** Returns false when the chunk is in use, or is not the open one of its place. */
+    /** Returns false when the chunk is in use, or is not the open one of its position. */
     boolean tryClose(OpenChunk chunk) {
         synchronized (closed) {
-            ChunkState state = chunks.get(new Place(chunk.inode(), chunk.index()));
+            ChunkState state = chunks.get(new ChunkPosition(chunk.inode(), chunk.index()));
             var whole = new ArrayList<WholeChunk>(1);
             boolean gone =
                     state != null
                             && chunk.equals(state.open())
                             && chunk.tryClose(whole::add)
-                            && chunks.remove(state.place, state);
+                            && chunks.remove(state.position, state);
             if (gone && chunk.index() == 0 && !whole.isEmpty()) {
                 closed.put(chunk.inode(), whole.getFirst());
             }
@@ -272,7 +273,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /** The answer to a want if it is known here, otherwise null. */
     public @Nullable WantAnswer known(InodeId inode, long chunkIndex, Use use) {
-        ChunkState state = chunks.get(new Place(inode, chunkIndex));
+        ChunkState state = chunks.get(new ChunkPosition(inode, chunkIndex));
         WantAnswer known =
                 state == null ? null : state.usable(false, use, layouts.mayRewrite(inode));
         return OpenChunk.ifExpired(known) == null ? known : null;
@@ -312,7 +313,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /**
      * Sends the operations that {@code begin} starts when it returns, in as few frames as possible.
-     * Each frame costs a node a forced write. {@code begin} must not wait for these operations.
+     * Each frame costs a node a synced write. {@code begin} must not wait for these operations.
      */
     public void together(Runnable begin) {
         NodeLink.together(begin);
@@ -482,8 +483,8 @@ public final class ChunkIo implements AutoCloseable {
      * with the same timestamps, from another replica. Runs in the background, but uses the values
      * only during the call.
      */
-    public void restore(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
-        repair.restore(chunk, values, bad);
+    public void repairSectors(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
+        repair.repairSectors(chunk, values, bad);
     }
 
     /**
@@ -497,7 +498,7 @@ public final class ChunkIo implements AutoCloseable {
     /** The inode's lease is gone. Forgets its layouts and epochs. */
     public void forget(InodeId inode) {
         for (ChunkState chunk : chunks(inode, 0, Long.MAX_VALUE).values()) {
-            chunks.remove(chunk.place, chunk);
+            chunks.remove(chunk.position, chunk);
             chunk.forget();
         }
         forgetClosed(inode, 0);

@@ -136,7 +136,7 @@ final class ChunkOpener {
         byte[] key = want.wrappedKey();
         boolean create = key != null;
         WantAnswer known =
-                state.usable(create, want.use(), layouts.mayRewrite(state.place.inode()));
+                state.usable(create, want.use(), layouts.mayRewrite(state.position.inode()));
         if (known != null) {
             OpenChunk expired = OpenChunk.ifExpired(known);
             return expired == null
@@ -186,8 +186,8 @@ final class ChunkOpener {
     private LayoutWant want(Opening opening, long ended) {
         var want =
                 LayoutWant.newBuilder()
-                        .setInode(opening.state.place.inode().value())
-                        .setChunkIndex(opening.state.place.index())
+                        .setInode(opening.state.position.inode().value())
+                        .setChunkIndex(opening.state.position.index())
                         .setWrite(opening.offeredKey != null)
                         .setChange(opening.use == ChunkIo.Use.CHANGE)
                         .setFreeze(opening.use == ChunkIo.Use.FREEZE)
@@ -208,7 +208,7 @@ final class ChunkOpener {
             // with its answer.
             again(opening, "the lease came after it was asked for", 0, 0);
         } else if (layout.getErrno() != 0) {
-            fail(opening, refused(layout, "no layout of " + opening.state.place));
+            fail(opening, refused(layout, "no layout of " + opening.state.position));
         } else if (layout.getAbsent()) {
             opening.state.opened(opening.result, null);
         } else {
@@ -217,7 +217,7 @@ final class ChunkOpener {
     }
 
     private boolean isLeased(Opening opening) {
-        return layouts.isLeased(opening.state.place.inode(), opening.offeredKey != null);
+        return layouts.isLeased(opening.state.position.inode(), opening.offeredKey != null);
     }
 
     /** ENOLCK: the lease of the request is gone. */
@@ -388,9 +388,9 @@ final class ChunkOpener {
     }
 
     private void again(Opening opening, String why, long ended, long pauseMinMs) {
-        LOG.debug("the layout of {} is requested again: {}", opening.state.place, why);
+        LOG.debug("the layout of {} is requested again: {}", opening.state.position, why);
         if (deadlines.isOver(opening.deadlineNs)) {
-            fail(opening, new FsException(Errno.EIO, opening.state.place + ": " + why));
+            fail(opening, new FsException(Errno.EIO, opening.state.position + ": " + why));
             return;
         }
         // A quarter of the time so far: a long wait costs few calls.
@@ -406,8 +406,8 @@ final class ChunkOpener {
             opening.state.failed(opening.result, failure);
             return;
         }
-        LOG.error("opening {} failed: a bug", opening.state.place, cause);
-        String what = "opening " + opening.state.place + ": " + cause;
+        LOG.error("opening {} failed: a bug", opening.state.position, cause);
+        String what = "opening " + opening.state.position + ": " + cause;
         opening.state.failed(opening.result, new FsException(Errno.EIO, what, cause));
     }
 

@@ -24,7 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Brings replicas up to date that missed runs (R5, R7), and restores sectors that replicas lost.
+ * Brings replicas up to date that missed runs (R5, R7), and repairs sectors that replicas lost.
  * Works in the background. Thread-safe.
  */
 final class ChunkRepair {
@@ -211,7 +211,7 @@ final class ChunkRepair {
      * Writes correct values to replicas that returned wrong bytes for the same timestamps. Their
      * checksums were right, so the damage came earlier, or the replica lies.
      */
-    void restore(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
+    void repairSectors(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
         for (NodeId node : bad) {
             LOG.warn(
                     "{} at {} has bytes with a wrong tag; they are replaced",

@@ -5,13 +5,13 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
-import org.keelfs.model.Place;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.WholeChunk;
 
 /** One chunk of a file: open, absent, or being opened. Guarded by itself. */
 final class ChunkState {
-    final Place place;
+    final ChunkPosition position;
 
     @GuardedBy("this")
     private @Nullable OpenChunk open;
@@ -40,8 +40,8 @@ final class ChunkState {
     /**
      * @param closed the chunk as this mount has closed it under its present lease, or null
      */
-    ChunkState(Place place, @Nullable WholeChunk closed) {
-        this.place = place;
+    ChunkState(ChunkPosition position, @Nullable WholeChunk closed) {
+        this.position = position;
         this.closed = closed;
     }
 

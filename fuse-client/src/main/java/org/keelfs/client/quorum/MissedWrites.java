@@ -27,7 +27,7 @@ public final class MissedWrites {
     /** A node is not probed for longer after its last failed request: it may have been removed. */
     private static final long PROBED_NS = TimeUnit.MINUTES.toNanos(5);
 
-    /** Closed connections fail their calls at once. This bounds the wait on a busy machine. */
+    /** Closed connections fail their calls at once. This bounds the wait on a busy host. */
     private static final long SETTLE_NS = TimeUnit.SECONDS.toNanos(1);
 
     private static final long LOOK_NS = TimeUnit.MILLISECONDS.toNanos(1);

@@ -16,7 +16,7 @@ import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Unsent;
 import org.keelfs.client.inode.WriteBacks;
-import org.keelfs.client.kernel.Truncations;
+import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
@@ -50,7 +50,7 @@ final class AttributeOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final int chunkBytes;
-    final Truncations truncations;
+    final TruncateBarrier truncateBarrier;
 
     AttributeOperations(
             Leases leases,
@@ -71,13 +71,13 @@ final class AttributeOperations {
         this.reader = reader;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncations = new Truncations(leases.deadlines());
+        this.truncateBarrier = new TruncateBarrier(leases.deadlines());
     }
 
     /** Attributes for the answer to GETATTR. */
     Attributes get(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
-        return truncations.await(call, inode) ? reader.attributes(call, inode) : now;
+        return truncateBarrier.await(call, inode) ? reader.attributes(call, inode) : now;
     }
 
     Attributes set(Call call, InodeId inode, AttributeChange change) {
@@ -100,7 +100,7 @@ final class AttributeOperations {
         // fs/fuse/dir.c), and a recall waits for these pages.
         FileState state = states.ifPresent(inode);
         boolean holdsUpRecall = state != null && state.pages.mayExist();
-        return truncations.run(
+        return truncateBarrier.run(
                 call,
                 inode,
                 () -> {

@@ -372,6 +372,6 @@ final class FileOperations {
             }
         }
         // The file's names may depend on commands that are newer than the file.
-        writer.force();
+        writer.sync();
     }
 }

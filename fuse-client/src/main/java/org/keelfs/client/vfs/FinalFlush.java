@@ -65,7 +65,7 @@ public final class FinalFlush {
                 flush(left.inode, () -> writeBacks.send(left.inode), failures);
             }
         }
-        writer.force();
+        writer.sync();
         if (!failures.isEmpty()) {
             throw failures.getFirst();
         }

@@ -14,8 +14,8 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.directory.Adoption;
-import org.keelfs.client.directory.FilesAhead;
+import org.keelfs.client.directory.DirectoryDelegation;
+import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.InodeReader;
@@ -57,9 +57,9 @@ final class NamespaceOperations {
     private final KernelNames kernelNames;
     private final MovedFiles moved;
     private final InodeReader reader;
-    private final FilesAhead ahead;
+    private final DirectoryPrefetcher ahead;
     private final OpenOperations files;
-    private final Adoption adoption;
+    private final DirectoryDelegation delegation;
 
     NamespaceOperations(
             Leases leases,
@@ -70,9 +70,9 @@ final class NamespaceOperations {
             KernelNames kernelNames,
             MovedFiles moved,
             InodeReader reader,
-            FilesAhead ahead,
+            DirectoryPrefetcher ahead,
             OpenOperations files,
-            Adoption adoption) {
+            DirectoryDelegation delegation) {
         this.leases = leases;
         this.writer = writer;
         this.cache = cache;
@@ -83,7 +83,7 @@ final class NamespaceOperations {
         this.reader = reader;
         this.ahead = ahead;
         this.files = files;
-        this.adoption = adoption;
+        this.delegation = delegation;
     }
 
     // ---- lookup ----
@@ -100,7 +100,7 @@ final class NamespaceOperations {
             }
             return new Entry(attributes, 0, reader.validNs(attributes));
         }
-        adoption.beforeLook(call, parent);
+        delegation.beforeLook(call, parent);
         ahead.beforeLookup(call, parent, name);
         Attributes found = find(call, parent, name);
         MovedFiles.ToldName other = moved.otherName(found.inode(), parent, name);
@@ -247,7 +247,7 @@ final class NamespaceOperations {
                         call.caller(),
                         new CreateCommand(
                                 parent, name, mode, call.umask(), rdev, link, false, true, 0));
-        adoption.beforeChange(call, parent, parent);
+        delegation.beforeChange(call, parent, parent);
         CommandOutcome local = writer.tryLocal(List.of(command), use);
         if (local != null) {
             return own(local.inodeOrThrow());
@@ -402,7 +402,7 @@ final class NamespaceOperations {
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
         checkLength(name);
         IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
-        adoption.beforeChange(call, parent, parent);
+        delegation.beforeChange(call, parent, parent);
         CommandOutcome local = writer.tryLocal(command);
         if (local != null) {
             return entry(parent, name, reader.overlay(local.inodeOrThrow()));

@@ -9,7 +9,7 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
-import org.keelfs.client.directory.FilesAhead;
+import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.AccessTimes;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -17,8 +17,8 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
-import org.keelfs.client.inode.KeptFiles;
 import org.keelfs.client.inode.Pins;
+import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
@@ -37,9 +37,9 @@ final class OpenOperations {
     private final AttributeOperations attributeOperations;
     private final AccessTimes accessTimes;
     private final Pins pins;
-    private final FilesAhead ahead;
+    private final DirectoryPrefetcher ahead;
     private final LatestLookups latestLookups;
-    private final KeptFiles kept;
+    private final UnlinkGrace kept;
     private final FreeSpace freeSpace;
 
     OpenOperations(
@@ -52,9 +52,9 @@ final class OpenOperations {
             InodeReader reader,
             AttributeOperations attributeOperations,
             AccessTimes accessTimes,
-            FilesAhead ahead,
+            DirectoryPrefetcher ahead,
             LatestLookups latestLookups,
-            KeptFiles kept,
+            UnlinkGrace kept,
             FreeSpace freeSpace) {
         this.leases = leases;
         this.cache = cache;
@@ -93,7 +93,7 @@ final class OpenOperations {
         if (writes
                 && (flags & (OpenFlags.APPEND | OpenFlags.TRUNCATE)) == 0
                 && (call.mayBlock() || leases.isContended(inode))) {
-            attributeOperations.truncations.expect(call, inode);
+            attributeOperations.truncateBarrier.expect(call, inode);
         }
         LeaseMode mode = writes ? LeaseMode.WRITE : LeaseMode.READ;
         try (LeaseUse _ = reader.use(call, inode, mode, false)) {

@@ -9,7 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
-import org.keelfs.client.directory.Adoption;
+import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.OwnedFile;
@@ -44,7 +44,7 @@ final class Recalls implements RecallTarget {
     private final FileStates states;
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
-    private final Adoption adoption;
+    private final DirectoryDelegation delegation;
 
     Recalls(
             NamespaceWriter writer,
@@ -53,13 +53,13 @@ final class Recalls implements RecallTarget {
             FileStates states,
             KernelNames kernelNames,
             WriteBacks writeBacks,
-            Adoption adoption) {
+            DirectoryDelegation delegation) {
         this.writer = writer;
         this.cache = cache;
         this.data = data;
         this.states = states;
         this.kernelNames = kernelNames;
-        this.adoption = adoption;
+        this.delegation = delegation;
         this.writeBacks = writeBacks;
     }
 
@@ -133,7 +133,7 @@ final class Recalls implements RecallTarget {
         if (last != null && held != LeaseMode.NONE && !doubt) {
             data.settle(inode, request.getGeneration(), last.attributes().version());
         }
-        adoption.onReturned(inode, held);
+        delegation.onReturned(inode, held);
         boolean trimmed = disown(inode, held);
         request.setTrimmed(trimmed && !doubt);
         empty(inode, keep);

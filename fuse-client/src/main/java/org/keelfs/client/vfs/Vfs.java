@@ -20,16 +20,16 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
-import org.keelfs.client.directory.Adoption;
+import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.directory.DirectoryOperations;
-import org.keelfs.client.directory.FilesAhead;
+import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.AccessTimes;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.InodeReader;
-import org.keelfs.client.inode.KeptFiles;
 import org.keelfs.client.inode.Pins;
+import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.kernel.LatestLookups;
@@ -78,11 +78,11 @@ public final class Vfs implements FileSystem {
     private final SpaceOperations space;
     private final CopyOperations copies;
     private final NamespaceOperations names;
-    private final KeptFiles kept;
-    private final Adoption adoption;
-    private final NameRemovals removals;
+    private final UnlinkGrace kept;
+    private final DirectoryDelegation delegation;
+    private final UnlinkRenameOperations removals;
     private final DirectoryOperations directories;
-    private final FilesAhead ahead;
+    private final DirectoryPrefetcher ahead;
     private final XattrOperations xattrs;
     private final LockOperations locks;
     private final WriteBacks sizes;
@@ -131,9 +131,10 @@ public final class Vfs implements FileSystem {
         this.directories =
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader);
-        this.kept = new KeptFiles(states, pins);
+        this.kept = new UnlinkGrace(states, pins);
         this.ahead =
-                new FilesAhead(leases, cache, data, states, reader, directories, session::execute);
+                new DirectoryPrefetcher(
+                        leases, cache, data, states, reader, directories, session::execute);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.opens = newOpenOperations(pins, freeSpace);
         this.files =
@@ -143,14 +144,24 @@ public final class Vfs implements FileSystem {
         this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
         this.copies =
                 new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
-        this.adoption = new Adoption(leases, writer, directories);
+        this.delegation = new DirectoryDelegation(leases, writer, directories);
         this.names = newNamespaceOperations(meta);
         this.removals =
-                new NameRemovals(
-                        leases, writer, cache, data, states, pins, names, sizes, adoption, kept,
-                        ahead, freeSpace);
+                new UnlinkRenameOperations(
+                        leases,
+                        writer,
+                        cache,
+                        data,
+                        states,
+                        pins,
+                        names,
+                        sizes,
+                        delegation,
+                        kept,
+                        ahead,
+                        freeSpace);
         this.xattrs = new XattrOperations(writer, cache, reader);
-        this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, adoption);
+        this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, delegation);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
@@ -185,7 +196,7 @@ public final class Vfs implements FileSystem {
                 reader,
                 ahead,
                 opens,
-                adoption);
+                delegation);
     }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
@@ -232,7 +243,7 @@ public final class Vfs implements FileSystem {
         cache.clear();
     }
 
-    /** The machine was suspended. The kernel must ask again before it shows cached state. */
+    /** The host was suspended. The kernel must ask again before it shows cached state. */
     public void onSuspended() {
         for (InodeId inode : leases.held()) {
             notifier.execute(() -> kernel.invalidateAttributes(inode));
@@ -344,7 +355,7 @@ public final class Vfs implements FileSystem {
     @Override
     public AttributesAnswer getAttributes(Call call, InodeId inode) {
         kernelNames.awaitExpired(call, in(inode));
-        adoption.beforeLook(call, in(inode));
+        delegation.beforeLook(call, in(inode));
         ahead.beforeAttributes(call, in(inode));
         Attributes now = attributes.get(call, in(inode));
         latestLookups.onAttributes(call, in(inode), opens.isUnnamed(now));
@@ -442,7 +453,7 @@ public final class Vfs implements FileSystem {
             int flags,
             boolean killSuidGid,
             boolean fromPageCache) {
-        attributes.truncations.onCall(call, in(inode));
+        attributes.truncateBarrier.onCall(call, in(inode));
         // Write the part that fits below the maximum size, as other file systems do.
         boolean append = (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
         long room = FileSize.MAX_BYTES - offset;
@@ -482,7 +493,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
-        attributes.truncations.onCall(call, in(inode));
+        attributes.truncateBarrier.onCall(call, in(inode));
         locks.close(call, in(inode), lockOwner);
         opens.flush(call, in(inode), handle);
     }

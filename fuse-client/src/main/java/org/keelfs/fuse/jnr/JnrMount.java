@@ -24,7 +24,7 @@ import ru.serce.jnrfuse.FuseException;
  *
  * <p>These things do not work: names that are not UTF-8 (EINVAL), rename flags, O_TMPFILE,
  * SEEK_HOLE and SEEK_DATA (files seem to have no holes), copy_file_range in the daemon, btime,
- * ACLs, locks beyond this machine, interrupts. The kernel caches no names or attributes, so nothing
+ * ACLs, locks beyond this host, interrupts. The kernel caches no names or attributes, so nothing
  * has to be invalidated. Pages of an open file stay until the file is opened again.
  */
 public final class JnrMount extends MountLife {

@@ -13,8 +13,8 @@ import org.keelfs.fuse.kernel.protocol.FuseStructs.InitOut;
 /**
  * Result of INIT, on which kernel and adapter agreed.
  *
- * @param minor protocol minor version in force, at most {@link FuseStructs#MINOR}
- * @param flags init flags in force
+ * @param minor protocol minor version in effect, at most {@link FuseStructs#MINOR}
+ * @param flags init flags in effect
  * @param kernelMinor the kernel's own minor version
  */
 record Negotiation(int minor, long flags, int kernelMinor) {

@@ -326,7 +326,7 @@ class BufferedFileDataTest {
     }
 
     /**
-     * With little patience a flush may fail on a busy machine, or be told of an attempt that began
+     * With little patience a flush may fail on a busy host, or be told of an attempt that began
      * while nodes were away: it is repeated, as programs do.
      */
     private void awaitFlushed() {
@@ -482,7 +482,7 @@ class BufferedFileDataTest {
 
     @Test
     void withoutNodesTheBufferFillsAndThenWritersFailInTime() {
-        // On a busy machine the flush at the end takes more than a second.
+        // On a busy host the flush at the end takes more than a second.
         data = mounts.mount(5_000, 4_000);
         cluster.nodes.forEach(node -> node.mood = Mood.DOWN);
         var bytes = ByteBuffer.allocate(1 << 20);

@@ -100,12 +100,12 @@ class DoubtAndDamageTest {
         write(data, 0, random(1, (int) size), 0);
         data.flush(FILE);
         var stop = new AtomicBoolean();
-        var places = new Random(3);
+        var sectorIndexes = new Random(3);
         var writer =
                 CompletableFuture.runAsync(
                         () -> {
                             while (!stop.get()) {
-                                long at = (long) places.nextInt(sectors) * SECTOR;
+                                long at = (long) sectorIndexes.nextInt(sectors) * SECTOR;
                                 write(data, at, random(4, SECTOR), size);
                                 data.flush(FILE);
                             }

@@ -28,23 +28,23 @@ class RunSplitterTest {
 
     @Test
     void theGreatestFileEndsInItsLastChunk() {
-        long end = RunSplitter.placeEnd(FileSize.MAX_BYTES);
+        long end = RunSplitter.sectorEnd(FileSize.MAX_BYTES);
         assertEquals(FileSize.MAX_BYTES >> RunSplitter.SECTOR_SHIFT, end);
         assertEquals(
                 List.of(
                         new ChunkRun((1L << 43) - 2, new SectorRun(255, 1)),
                         new ChunkRun((1L << 43) - 1, new SectorRun(0, 255))),
                 splitter.split(end - 256, end, 256));
-        assertEquals(end - 255, splitter.placeIn((1L << 43) - 1, 0));
+        assertEquals(end - 255, splitter.sectorIn((1L << 43) - 1, 0));
     }
 
     @Test
-    void placesOfBytes() {
-        assertEquals(0, RunSplitter.placeOf(4095));
-        assertEquals(1, RunSplitter.placeOf(4096));
-        assertEquals(1, RunSplitter.placeEnd(4096));
-        assertEquals(2, RunSplitter.placeEnd(4097));
-        assertEquals(1L << 40, RunSplitter.placeOf(1L << 52));
+    void sectorIndexesOfBytes() {
+        assertEquals(0, RunSplitter.sectorOf(4095));
+        assertEquals(1, RunSplitter.sectorOf(4096));
+        assertEquals(1, RunSplitter.sectorEnd(4096));
+        assertEquals(2, RunSplitter.sectorEnd(4097));
+        assertEquals(1L << 40, RunSplitter.sectorOf(1L << 52));
     }
 
     @Test
@@ -56,7 +56,7 @@ class RunSplitterTest {
             int most = 1 + random.nextInt(400);
             long at = from;
             for (ChunkRun run : splitter.split(from, end, most)) {
-                assertEquals(at, splitter.placeIn(run.chunkIndex(), run.run().first()));
+                assertEquals(at, splitter.sectorIn(run.chunkIndex(), run.run().first()));
                 assertTrue(run.run().count() <= most);
                 assertTrue(run.run().end() <= splitter.chunkSectors());
                 at += run.run().count();

@@ -126,7 +126,7 @@ final class KernelInvalidationTest {
     /** The kernel has no pages of these writes, and an invalidation would make it miss a size. */
     @Test
     @Timeout(value = 10, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void aBusyWriterGetsOneTurnAndNoInvalidation() {
+    void aBusyWriterGetsOneTimeSliceAndNoInvalidation() {
         grant(LeaseMode.WRITE);
         try (LeaseEntry _ = entry.lock()) {
             entry.noteContended(LeaseGrant.newBuilder().setContended(true).build());
@@ -135,7 +135,7 @@ final class KernelInvalidationTest {
             assertNotNull(entry.tryUse(LeaseMode.WRITE, true));
         }
         long beganNs = System.nanoTime();
-        entry.awaitEndOfTurn();
+        entry.awaitEndOfTimeSlice();
         assertTrue(System.nanoTime() - beganNs >= 20_000_000);
         KernelInvalidation.run(kernel, new NothingKept(), FILE, entry, LeaseMode.NONE);
         assertEquals(0, kernel.rounds);

@@ -17,17 +17,17 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.ForceReply;
-import org.keelfs.wire.proto.MetadataProto.ForceRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 
 /**
  * A metadata server at the end of its {@link RpcCaller} that keeps a log of commands, loses an end
- * of it that was not forced whenever it crashes, and fills the gap with commands of others. Answers
+ * of it that was not synced whenever it crashes, and fills the gap with commands of others. Answers
  * come late, in any order, also from a process that has crashed since. Guarded by itself.
  */
 final class CrashingServer implements RpcCaller {
@@ -47,7 +47,7 @@ final class CrashingServer implements RpcCaller {
     private final Random random;
     private long incarnation = 1;
     private long reclaimed = 1;
-    private int forced;
+    private int synced;
     private boolean up = true;
 
     CrashingServer(long seed, ScheduledExecutorService answers) {
@@ -55,9 +55,9 @@ final class CrashingServer implements RpcCaller {
         this.answers = answers;
     }
 
-    /** The process ends; what it had not forced is lost from anywhere on. */
+    /** The process ends; what it had not synced is lost from anywhere on. */
     synchronized void crash() {
-        int kept = forced + random.nextInt(log.size() - forced + 1);
+        int kept = synced + random.nextInt(log.size() - synced + 1);
         log.subList(kept, log.size()).clear();
         done.clear();
         acknowledged = 0;
@@ -69,7 +69,7 @@ final class CrashingServer implements RpcCaller {
     }
 
     synchronized void start() {
-        forced = log.size();
+        synced = log.size();
         incarnation++;
         up = true;
         // Other mounts were first.
@@ -77,7 +77,7 @@ final class CrashingServer implements RpcCaller {
             log.add(new Entry(0, Command.getDefaultInstance(), 0));
         }
         if (random.nextBoolean()) {
-            forced = log.size();
+            synced = log.size();
         }
     }
 
@@ -86,8 +86,8 @@ final class CrashingServer implements RpcCaller {
         return log.stream().filter(e -> e.sequence != 0).map(Entry::command).toList();
     }
 
-    synchronized List<Command> forcedCommands() {
-        return log.subList(0, forced).stream()
+    synchronized List<Command> syncedCommands() {
+        return log.subList(0, synced).stream()
                 .filter(e -> e.sequence != 0)
                 .map(Entry::command)
                 .toList();
@@ -133,7 +133,7 @@ final class CrashingServer implements RpcCaller {
             case OPEN_SESSION -> open();
             case RENEW -> renew((RenewRequest) body);
             case SUBMIT -> submit((SubmitRequest) body);
-            case FORCE -> force((ForceRequest) body);
+            case SYNC -> sync((SyncRequest) body);
             default -> throw new RpcException(RpcStatus.REFUSED, method.name());
         };
     }
@@ -144,18 +144,18 @@ final class CrashingServer implements RpcCaller {
 
     private RenewReply renew(RenewRequest request) {
         reclaimed = request.getReclaimedIncarnation();
-        // Clients keep what is not forced: it is, sooner or later, also when nobody asks.
-        forced = Math.max(forced, log.size() - random.nextInt(100));
+        // Clients keep what is not synced: it is, sooner or later, also when nobody asks.
+        synced = Math.max(synced, log.size() - random.nextInt(100));
         return RenewReply.newBuilder()
-                .setForcedPosition(forced)
+                .setSyncedPosition(synced)
                 .setServerIncarnation(incarnation)
                 .build();
     }
 
-    private ForceReply force(ForceRequest request) {
+    private SyncReply sync(SyncRequest request) {
         requireKnown(request.getServerIncarnation());
-        forced = (int) Math.max(forced, Math.min(log.size(), request.getPosition()));
-        return ForceReply.newBuilder().setForcedPosition(forced).build();
+        synced = (int) Math.max(synced, Math.min(log.size(), request.getPosition()));
+        return SyncReply.newBuilder().setSyncedPosition(synced).build();
     }
 
     private SubmitReply submit(SubmitRequest request) {

@@ -28,7 +28,7 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 
-/** Machines that were suspended, and machines that are copies of others. */
+/** Hosts that were suspended, and hosts that are copies of others. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
 final class LeaseTimeTest {
     private static final long TIMEOUT_MS = 10_000;
@@ -36,7 +36,7 @@ final class LeaseTimeTest {
     private static final InodeId FILE = new InodeId(7);
     private static final byte[] FRESH = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16};
 
-    private final SleepingMachine clock = new SleepingMachine();
+    private final SleepingHost clock = new SleepingHost();
     private final List<byte[]> asked = new ArrayList<>();
     private final CountDownLatch suspended = new CountDownLatch(1);
 
@@ -48,7 +48,7 @@ final class LeaseTimeTest {
     private final Leases leases = new Leases(session, TIMEOUT_MS);
 
     /** Only the time since its start goes on while it sleeps. */
-    private static final class SleepingMachine implements Clock {
+    private static final class SleepingHost implements Clock {
         private volatile long asleepNs;
 
         @Override
@@ -101,7 +101,7 @@ final class LeaseTimeTest {
     }
 
     @Test
-    void aLeaseRunsOutWhileTheMachineSleeps() throws InterruptedException {
+    void aLeaseRunsOutWhileTheHostSleeps() throws InterruptedException {
         session.open();
         leases.onGrant(Replies.grant(FILE, MetadataProto.LeaseMode.READ, 1), () -> {});
         assertTrue(leases.covers(FILE, LeaseMode.READ));

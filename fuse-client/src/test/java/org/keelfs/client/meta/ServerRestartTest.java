@@ -22,7 +22,7 @@ import org.keelfs.wire.proto.MetadataProto.UnlinkCommandValue;
 /**
  * Programs whose commands are answered by a metadata server that crashes again and again, also
  * while it is brought up to date: nothing answered is lost, done twice or out of order, and what
- * was forced is so in the log.
+ * was synced is so in the log.
  */
 @Timeout(value = 120, unit = TimeUnit.SECONDS)
 class ServerRestartTest {
@@ -64,10 +64,10 @@ class ServerRestartTest {
                 var _ = session.submit(batch, _ -> {});
                 answered.addAll(batch);
                 if (i % 7 == number) {
-                    session.force();
+                    session.sync();
                     assertTrue(
-                            server.forcedCommands().containsAll(answered),
-                            "forced, and not in the log");
+                            server.syncedCommands().containsAll(answered),
+                            "synced, and not in the log");
                 }
             }
         }
@@ -119,9 +119,9 @@ class ServerRestartTest {
         for (Future<?> each : running) {
             each.get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
         }
-        session.force();
-        List<Command> log = server.forcedCommands();
-        assertEquals(server.commands(), log, "all of it is forced");
+        session.sync();
+        List<Command> log = server.syncedCommands();
+        assertEquals(server.commands(), log, "all of it is synced");
         for (Program program : programs) {
             assertEquals(
                     program.answered,

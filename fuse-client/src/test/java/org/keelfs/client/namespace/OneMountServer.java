@@ -33,7 +33,6 @@ import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.ForceReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
@@ -43,6 +42,7 @@ import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 
 /**
@@ -108,7 +108,7 @@ public final class OneMountServer implements RpcCaller {
                         case OPEN_SESSION -> open();
                         case SUBMIT -> submit((SubmitRequest) body);
                         case GET_INODE -> getInode((GetInodeRequest) body);
-                        case FORCE -> ForceReply.newBuilder().setForcedPosition(position).build();
+                        case SYNC -> SyncReply.newBuilder().setSyncedPosition(position).build();
                         default -> throw new RpcException(RpcStatus.REFUSED, method.name());
                     };
             return Replies.of(reply);

@@ -64,7 +64,7 @@ class FramesInFlightTest {
         await().pollDelay(REPLY_MS / 4, TimeUnit.MILLISECONDS).until(() -> true);
         cluster.nodes.forEach(node -> assertEquals(2, node.asked.get()));
         writes.forEach(CompletableFuture::join);
-        // A busy machine may add a frame: a replica that answers late is looked at again.
+        // A busy host may add a frame: a replica that answers late is looked at again.
         cluster.nodes.forEach(node -> assertEquals(CHUNKS - 2, node.mostAtOnce.get()));
     }
 }

@@ -16,8 +16,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.Place;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -64,7 +64,7 @@ public final class MemoryCluster implements AutoCloseable {
     public final AtomicReference<@Nullable Runnable> behindFind = new AtomicReference<>();
 
     private final AtomicLong sessions = new AtomicLong();
-    private final Map<Place, Row> rows = new HashMap<>();
+    private final Map<ChunkPosition, Row> rows = new HashMap<>();
     private int firstMember = 1;
     private long epochs = 10;
     private long chunkIds = 100;
@@ -201,25 +201,28 @@ public final class MemoryCluster implements AutoCloseable {
     }
 
     private synchronized Layout layout(LayoutWant want, long session) {
-        var place = new Place(new InodeId(want.getInode()), want.getChunkIndex());
+        var position = new ChunkPosition(new InodeId(want.getInode()), want.getChunkIndex());
         var answer =
                 Layout.newBuilder().setInode(want.getInode()).setChunkIndex(want.getChunkIndex());
         if (want.getFind() != 0) {
             rows.keySet().stream()
-                    .filter(p -> p.inode().equals(place.inode()) && p.index() >= place.index())
-                    .map(Place::index)
+                    .filter(
+                            p ->
+                                    p.inode().equals(position.inode())
+                                            && p.index() >= position.index())
+                    .map(ChunkPosition::index)
                     .sorted()
                     .limit(want.getFind())
                     .forEach(answer::addFound);
             return answer.build();
         }
-        Row row = rows.get(place);
+        Row row = rows.get(position);
         if (row == null && (!want.getWrite() || want.getWrappedKey().isEmpty())) {
             return answer.setAbsent(true).build();
         }
         if (row == null) {
             row = new Row(chunkIds++, want.getWrappedKey(), epochs++, session);
-            rows.put(place, row);
+            rows.put(position, row);
             row.holder = session;
         }
         boolean ended = want.getNewEpoch() && want.getKnownEpoch() == row.epoch;
@@ -236,7 +239,7 @@ public final class MemoryCluster implements AutoCloseable {
                 .setCreatedEpoch(row.created == row.epoch ? row.epoch : 0)
                 .setWrappedKey(row.key)
                 .setExpiresMs(System.currentTimeMillis() + capabilityMs);
-        boolean isApart = place.inode().equals(apart);
+        boolean isApart = position.inode().equals(apart);
         int first = isApart ? nodes.size() - 2 : firstMember;
         for (int i = first; i < first + 3; i++) {
             answer.addReplicas(
@@ -274,7 +277,7 @@ public final class MemoryCluster implements AutoCloseable {
 
     /** Whether the metadata server knows a chunk there. */
     public synchronized boolean hasChunk(InodeId inode, long index) {
-        return rows.containsKey(new Place(inode, index));
+        return rows.containsKey(new ChunkPosition(inode, index));
     }
 
     /** The chunks of a file from an index on are dropped, as a truncation does it. */

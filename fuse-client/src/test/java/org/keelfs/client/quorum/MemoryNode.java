@@ -35,7 +35,10 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 
-/** A storage node without a disk and a network: the real register machine behind the real codec. */
+/**
+ * A storage node without a disk and a network: the real register state machine behind the real
+ * codec.
+ */
 public final class MemoryNode implements RpcClient {
     /** How it behaves. */
     public enum Mood {

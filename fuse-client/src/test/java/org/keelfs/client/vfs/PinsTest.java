@@ -19,7 +19,7 @@ import org.keelfs.rpc.RpcMethod;
 
 @Timeout(60)
 class PinsTest {
-    /** {@code KeptFiles} has no file to unpin when programs have opened all its files again. */
+    /** {@code UnlinkGrace} has no file to unpin when programs have opened all its files again. */
     @Test
     void noBatchIsSentWithoutAFileToUnpin() {
         var server = new OneMountServer();

@@ -24,14 +24,14 @@ import org.keelfs.it.cluster.Shell;
 /**
  * Measures directories side by side: {@code DirectoryBench [--rounds=N] [--size-mib=N]
  * [--picture=FILE] [--pids=DIR] [--warm=LABEL,...] LABEL=DIR[,SAME]...}. Every workload runs on
- * each directory in turn, round after round, so that noise of the machine affects all of them. SAME
- * is another mount of the directory's file system: this mount reads bytes that no cache has, and
- * both mounts share files ({@link SharedFiles}). Prints medians and their ratio to the first
- * directory. Higher is better; "wrong" stands for old bytes, lost lines or an error. With {@code
- * --pids}, a directory of pid files, it also prints the CPU time that these processes need for work
- * in the first directory. {@code --warm} names file systems in JVMs, which compile while they work.
- * They first repeat each workload for some seconds, and the first of these rounds is printed as
- * "cold". Needs fio and sqlite3.
+ * each directory in turn, round after round, so that noise of the host affects all of them. SAME is
+ * another mount of the directory's file system: this mount reads bytes that no cache has, and both
+ * mounts share files ({@link SharedFiles}). Prints medians and their ratio to the first directory.
+ * Higher is better; "wrong" stands for old bytes, lost lines or an error. With {@code --pids}, a
+ * directory of pid files, it also prints the CPU time that these processes need for work in the
+ * first directory. {@code --warm} names file systems in JVMs, which compile while they work. They
+ * first repeat each workload for some seconds, and the first of these rounds is printed as "cold".
+ * Needs fio and sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);

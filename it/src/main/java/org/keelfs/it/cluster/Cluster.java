@@ -27,7 +27,7 @@ import org.keelfs.config.ConfigFile;
 public final class Cluster implements AutoCloseable {
     private static final Duration UP_TIMEOUT = Duration.ofSeconds(180);
 
-    /** {@code down} promises a minute. The rest is for a busy machine. */
+    /** {@code down} promises a minute. The rest is for a busy host. */
     private static final Duration DOWN_TIMEOUT = Duration.ofSeconds(90);
 
     /** No test runs longer. */

@@ -9,11 +9,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A separate network for the processes of a distant machine, behind a router that can drop packets.
+ * A separate network for the processes of a distant host, behind a router that can drop packets.
  * Needs root, iproute2 and util-linux. Used by one thread at a time.
  *
  * <pre>
- *   this machine                      router (namespace)                       far (namespace)
+ *   this host                      router (namespace)                       far (namespace)
  *   servers at .1 to .125  --veth--  .126 inner | outer .129  --veth--  .130  processes of enter()
  * </pre>
  *
@@ -26,7 +26,7 @@ public final class FarNetwork implements AutoCloseable {
     /** Networks of /24 in 198.18.0.0/16. */
     private static final int NETWORKS = 256;
 
-    /** The last address of this machine's half; the router has it. */
+    /** The last address of this host's half; the router has it. */
     private static final int ROUTER = 126;
 
     private static final String PREFIX = "keelfs-";
@@ -120,7 +120,7 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     /**
-     * An address of this machine that the far side can reach.
+     * An address of this host that the far side can reach.
      *
      * @param host from 1 to 125
      */
@@ -146,12 +146,12 @@ public final class FarNetwork implements AutoCloseable {
         run("ip -n " + router() + " link set dev outer down").orThrow();
     }
 
-    /** The router silently drops every packet from and to one address of this machine. */
+    /** The router silently drops every packet from and to one address of this host. */
     public void dropPackets(String address) {
         run("ip -n " + router() + " route replace blackhole " + address + "/32").orThrow();
     }
 
-    /** Limits how fast the far side sends, except to one address of this machine. */
+    /** Limits how fast the far side sends, except to one address of this host. */
     public void slow(int megabitsPerSecond, String exception) {
         run("""
                         tc="tc -n $router"
@@ -166,7 +166,7 @@ public final class FarNetwork implements AutoCloseable {
                 .orThrow();
     }
 
-    /** Limits both directions of the far side's line. {@link #mend} does not undo this. */
+    /** Limits both directions of the far side's line. {@link #reconnect} does not undo this. */
     public void narrow(int megabitsPerSecond) {
         String limit = " root tbf rate " + megabitsPerSecond + "mbit burst 64k latency 100ms\n";
         run("tc -n %s qdisc replace dev net%s tc -n %s qdisc replace dev outer%s"
@@ -182,7 +182,7 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     /** Restores all links and full speed. */
-    public void mend() {
+    public void reconnect() {
         run("""
                         ip -n $router route flush type blackhole
                         ip -n $router link set dev outer up

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * An object behind mounts that may lose a suffix of their unsynced changes, like a machine in a
- * power cut. They never lose anything else, nor anything that another mount may have seen.
+ * An object behind mounts that may lose a suffix of their unsynced changes, like a host in a power
+ * cut. They never lose anything else, nor anything that another mount may have seen.
  */
 final class LossyModel<S> {
     private final ObjectModel<S> model;

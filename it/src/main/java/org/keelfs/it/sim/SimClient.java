@@ -17,8 +17,8 @@ import org.keelfs.register.CounterSource;
 import org.keelfs.register.Round;
 
 /**
- * A mount: leases, the chunk's session, and a workload of operations, with the real machines for
- * all that is said to nodes. Its operations are in {@link SimIo}.
+ * A mount: leases, the chunk's session, and a workload of operations, with the real state machines
+ * for all that is said to nodes. Its operations are in {@link SimIo}.
  */
 final class SimClient {
     static final int FIRST_ENDPOINT = 1000;

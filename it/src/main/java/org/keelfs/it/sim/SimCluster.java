@@ -37,7 +37,7 @@ public final class SimCluster {
     private static final long CALM_PER_OPERATION_NS = 4_000_000;
 
     /** A few changes of the replica set for each chunk. */
-    private static final long MEND_NS = 500_000;
+    private static final long HEAL_NS = 500_000;
 
     private static final long REPLICATION_NS = 4_000_000;
 
@@ -123,11 +123,11 @@ public final class SimCluster {
     /** In the end each chunk has all of its replicas again. */
     private @Nullable String replicate() {
         long end = scheduler.nowNs() + REPLICATION_NS;
-        while (metadata.chunkToMend() != null) {
+        while (metadata.chunkToHeal() != null) {
             metadata.wantChange();
             if (!scheduler.step() || scheduler.nowNs() > end) {
                 return "replication: not all replicas are as good as new: "
-                        + metadata.chunkToMend();
+                        + metadata.chunkToHeal();
             }
         }
         return null;
@@ -155,15 +155,15 @@ public final class SimCluster {
         network.heal();
         nodes.values().forEach(SimNode::restart);
         clients.forEach(SimClient::thaw);
-        mendAgain();
+        healAgain();
     }
 
-    /** As the metadata server does for nodes that come back (NodeCatchUp). */
-    private void mendAgain() {
-        if (metadata.chunkToMend() != null) {
+    /** As the metadata server does for nodes that come back (AntiEntropy). */
+    private void healAgain() {
+        if (metadata.chunkToHeal() != null) {
             metadata.wantChange();
         }
-        scheduler.after(MEND_NS, SimMetadata.ENDPOINT, this::mendAgain);
+        scheduler.after(HEAL_NS, SimMetadata.ENDPOINT, this::healAgain);
     }
 
     boolean healed() {
@@ -233,7 +233,7 @@ public final class SimCluster {
         return SimHealing.choose(this, living(), options.replicas);
     }
 
-    /** Whether a node of a set in force is gone for good. */
+    /** Whether a node of a set in effect is gone for good. */
     boolean placeIsNeeded() {
         return metadata.chunks().stream().anyMatch(this::placeIsNeeded);
     }

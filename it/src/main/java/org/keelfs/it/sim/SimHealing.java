@@ -46,14 +46,14 @@ final class SimHealing {
     /**
      * Changes the set of a chunk to a fresh choice of nodes. Nodes that join copy the chunk first,
      * at least a part of it, while sessions use it. A copy that is not recorded OPEN is opened
-     * instead. When the faults are over, replicas on living nodes are mended and stay.
+     * instead. When the faults are over, replicas on living nodes are healed and stay.
      *
      * @param end to be run when another change may begin
      */
     void start(Runnable end) {
         long id = ++running;
         var row =
-                cluster.healed() ? cluster.metadata.chunkToMend() : cluster.metadata.chunkToMove();
+                cluster.healed() ? cluster.metadata.chunkToHeal() : cluster.metadata.chunkToMove();
         var to = row == null || !stays(row) ? cluster.place() : row.replicas();
         if (row == null || row.replicas().equals(to) != stays(row)) {
             end.run();

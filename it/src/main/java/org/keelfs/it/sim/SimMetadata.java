@@ -52,8 +52,8 @@ import org.keelfs.replicaset.CatchUp;
 import org.keelfs.tables.StoredTables;
 
 /**
- * Drives the metadata server's machines (leases, layouts, fences) over tables in memory. One file
- * has the chunk that all clients use; another file clones it at times.
+ * Drives the metadata server's state machines (leases, layouts, fences) over tables in memory. One
+ * file has the chunk that all clients use; another file clones it at times.
  */
 final class SimMetadata implements SimLeases.Port {
     static final int ENDPOINT = 0;
@@ -62,7 +62,7 @@ final class SimMetadata implements SimLeases.Port {
     private static final int CHUNK_BYTES = 1 << 20;
     private static final long HEARTBEAT_NS = 100_000;
 
-    /** Until the log has forced a record. */
+    /** Until the log has synced a record. */
     private static final long LOG_MAX_NS = 6_000;
 
     /** Changes replica sets. */
@@ -162,7 +162,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** A chunk that lacks a replica or has different ones, or null. */
-    @Nullable ChunkRow chunkToMend() {
+    @Nullable ChunkRow chunkToHeal() {
         return chunks().stream().filter(row -> !isWhole(row)).findFirst().orElse(null);
     }
 
@@ -200,8 +200,8 @@ final class SimMetadata implements SimLeases.Port {
         return Optional.ofNullable(row);
     }
 
-    /** Goes on when the log has forced what was recorded. */
-    private void whenForced(Runnable then) {
+    /** Goes on when the log has synced what was recorded. */
+    private void whenSynced(Runnable then) {
         cluster.scheduler.after(cluster.scheduler.between(0, LOG_MAX_NS), ENDPOINT, then);
     }
 
@@ -226,7 +226,7 @@ final class SimMetadata implements SimLeases.Port {
 
     @Override
     public void evict(SessionId session, Runnable done) {
-        whenForced(
+        whenSynced(
                 () -> {
                     var row = tables.session(session);
                     Invariant.check(row != null, "%s is on record", session);
@@ -251,7 +251,7 @@ final class SimMetadata implements SimLeases.Port {
             }
             case RECORD -> {
                 var rows = request.changes().stream().map(this::record).toList();
-                whenForced(() -> onRecorded(request, rows));
+                whenSynced(() -> onRecorded(request, rows));
             }
             case WAIT -> {
                 // The table returns the request later.
@@ -287,7 +287,7 @@ final class SimMetadata implements SimLeases.Port {
             return;
         }
         boolean current = record(new ChunkChange.Open(chunk, epoch)).isPresent();
-        whenForced(
+        whenSynced(
                 () -> {
                     layouts.onSealed(chunk, epoch);
                     collect();
@@ -466,15 +466,15 @@ final class SimMetadata implements SimLeases.Port {
         }
     }
 
-    /** Closes the chunk's place for a change. False: it is closed already. */
+    /** Closes the chunk's position for a change. False: it is closed already. */
     boolean beginChange(ChunkRow row) {
         return layouts.beginChange(row);
     }
 
-    /** Draws a fresh epoch for a change, and goes on when it is forced. */
+    /** Draws a fresh epoch for a change, and goes on when it is synced. */
     void drawForChange(ChunkRow row, Consumer<ChunkRow> then) {
         var fresh = record(new ChunkChange.Fence(row.id(), newEpoch())).orElseThrow();
-        whenForced(() -> then.accept(fresh));
+        whenSynced(() -> then.accept(fresh));
     }
 
     void endChange(ChunkRow row) {
@@ -499,7 +499,7 @@ final class SimMetadata implements SimLeases.Port {
                 .orElseThrow();
     }
 
-    /** The copy is OPEN on the set in force. */
+    /** The copy is OPEN on the set in effect. */
     boolean commitOpen(ChunkId chunk, long epoch) {
         boolean current = record(new ChunkChange.Open(chunk, epoch)).isPresent();
         collect();

@@ -10,7 +10,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.Membership;
 import org.keelfs.register.MemoryReplicaTable;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
@@ -18,7 +18,9 @@ import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaState;
 
-/** A storage node: the real replica machine over a table in memory and a disk that forgets. */
+/**
+ * A storage node: the real replica state machine over a table in memory and a disk that forgets.
+ */
 final class SimNode {
     private static final long SYNC_MIN_NS = 500;
     private static final long SYNC_MAX_NS = 6_000;
@@ -32,7 +34,7 @@ final class SimNode {
     private boolean up = true;
     private boolean syncing;
     private int incarnation;
-    private Muteness muteness = Muteness.NONE;
+    private NonVoting nonVoting = NonVoting.NONE;
 
     private record Waiting(long position, Runnable action) {}
 
@@ -232,7 +234,7 @@ final class SimNode {
         for (ReplicaRecord record : disk.records()) {
             table.apply(record, ++position);
         }
-        table.mute(muteness);
+        table.setNonVoting(nonVoting);
         long recovered = position;
         register = cluster.rules.replica(table);
         Invariant.check(recovered <= disk.appended(), "recovery invents nothing");
@@ -242,13 +244,13 @@ final class SimNode {
     /**
      * An older copy takes the place of the store.
      *
-     * @param fresh epoch since which it is mute (R12)
+     * @param fresh epoch since which it is non-voting (R12)
      */
     void goBack(long fresh) {
         crash();
         for (int lost = cluster.scheduler.below((int) disk.appended() + 1); lost > 0; lost--) {
             disk.cutLast();
         }
-        muteness = Muteness.since(fresh);
+        nonVoting = NonVoting.since(fresh);
     }
 }

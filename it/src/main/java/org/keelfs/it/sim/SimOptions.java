@@ -122,7 +122,7 @@ public final class SimOptions {
         o.copyPercent = sometimes(random, 40);
         o.copyPercent = o.shared ? 0 : o.copyPercent;
         // In SHARED mode no client repairs a replica that missed the seal. If a sealed replica then
-        // became mute, the majority could be lost.
+        // became non-voting, the majority could be lost.
         o.oldCopyPercent = o.shared ? 0 : sometimes(random, 15);
         return o;
     }

@@ -32,8 +32,8 @@ import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
 
 /**
- * Makes the product's machines for a simulated cluster. A mutant returns a broken subclass or
- * decorator in place of one machine.
+ * Makes the product's state machines for a simulated cluster. A mutant returns a broken subclass or
+ * decorator in place of one state machine.
  */
 public class SimRules {
     /** A few rounds; longer than any deadline of the swarm. */

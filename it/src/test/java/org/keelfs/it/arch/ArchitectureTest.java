@@ -36,7 +36,7 @@ import org.keelfs.client.meta.MetadataSession;
 final class ArchitectureTest {
     private static final String ROOT = "org.keelfs.";
 
-    private static final String[] MACHINES =
+    private static final String[] STATE_MACHINES =
             packages("register..", "lease..", "layout..", "lock..", "replicaset..", "namespace..");
 
     /** Composition roots: the packages that wire a process together, and the command line. */
@@ -51,7 +51,7 @@ final class ArchitectureTest {
                     .withImportOption(location -> !location.contains("/test-classes/"))
                     .importPackages("org.keelfs");
 
-    /** base, model, machines, and above them whatever moves bytes. */
+    /** base, model, state machines, and above them whatever moves bytes. */
     @Nested
     final class Layers {
         @Test
@@ -66,7 +66,7 @@ final class ArchitectureTest {
 
         @Test
         void machinesImportBaseModelAndEachOther() {
-            for (String machine : MACHINES) {
+            for (String machine : STATE_MACHINES) {
                 uses(
                         machine.substring(ROOT.length()),
                         "base..",
@@ -82,13 +82,13 @@ final class ArchitectureTest {
     }
 
     @Nested
-    final class Machines {
+    final class StateMachines {
         @Test
         void doNoInputOrOutputAndKnowNoThread() {
             check(
                     noClasses()
                             .that()
-                            .resideInAnyPackage(MACHINES)
+                            .resideInAnyPackage(STATE_MACHINES)
                             .should()
                             .dependOnClassesThat()
                             .resideInAnyPackage(
@@ -99,7 +99,7 @@ final class ArchitectureTest {
                                     "java.util.concurrent..",
                                     "io.netty..",
                                     "org.slf4j..")
-                            .because("a machine decides and a driver moves bytes"));
+                            .because("a state machine decides and a driver moves bytes"));
         }
 
         @Test
@@ -107,11 +107,11 @@ final class ArchitectureTest {
             check(
                     noClasses()
                             .that()
-                            .resideInAnyPackage(MACHINES)
+                            .resideInAnyPackage(STATE_MACHINES)
                             .should()
                             .dependOnClassesThat()
                             .haveFullyQualifiedName(ROOT + "base.Clock")
-                            .because("a machine gets the time as an argument"));
+                            .because("a state machine gets the time as an argument"));
         }
 
         @Test
@@ -119,7 +119,7 @@ final class ArchitectureTest {
             check(
                     noClasses()
                             .that()
-                            .resideInAnyPackage(packagesAnd(ROOT + "model..", MACHINES))
+                            .resideInAnyPackage(packagesAnd(ROOT + "model..", STATE_MACHINES))
                             .should()
                             .accessTargetWhere(
                                     call(
@@ -140,7 +140,7 @@ final class ArchitectureTest {
             check(
                     noClasses()
                             .that()
-                            .resideInAnyPackage(packagesAnd(ROOT + "model..", MACHINES))
+                            .resideInAnyPackage(packagesAnd(ROOT + "model..", STATE_MACHINES))
                             .should()
                             .accessTargetWhere(
                                     call(Set.class, "of", "copyOf")
@@ -242,7 +242,18 @@ final class ArchitectureTest {
         /** The messages of wire are the vocabulary it shares with the server's commands. */
         @Test
         void vfsKnowsNoCallsAndNoAdapter() {
-            clientPackageUses("vfs", "api", "directory", "inode", "kernel", "cache", "data", "meta", "lease", "lock", "namespace");
+            clientPackageUses(
+                    "vfs",
+                    "api",
+                    "directory",
+                    "inode",
+                    "kernel",
+                    "cache",
+                    "data",
+                    "meta",
+                    "lease",
+                    "lock",
+                    "namespace");
             check(
                     noClasses()
                             .that()
@@ -259,8 +270,18 @@ final class ArchitectureTest {
 
         @Test
         void directoriesUseInodesAndInodesUseTheKernelCaches() {
-            clientPackageUses("directory", "api", "inode", "kernel", "cache", "data", "meta", "lease", "namespace");
-            clientPackageUses("inode", "api", "kernel", "cache", "data", "meta", "lease", "namespace");
+            clientPackageUses(
+                    "directory",
+                    "api",
+                    "inode",
+                    "kernel",
+                    "cache",
+                    "data",
+                    "meta",
+                    "lease",
+                    "namespace");
+            clientPackageUses(
+                    "inode", "api", "kernel", "cache", "data", "meta", "lease", "namespace");
             clientPackageUses("kernel", "api", "cache", "lease");
         }
 
@@ -309,7 +330,7 @@ final class ArchitectureTest {
                     "metrics..");
         }
 
-        /** Copying a replica is done from here too, with the machine of replicaset. */
+        /** Copying a replica is done from here too, with the state machine of replicaset. */
         @Test
         void quorumDrivesTheRegistersOverTheWire() {
             uses(
@@ -486,18 +507,23 @@ final class ArchitectureTest {
         var forbidden =
                 resideInAPackage(prefix + ".")
                         .and(not(resideInAnyPackage(packagesAnd(prefix + name, allowed))));
-        check(noClasses().that().resideInAPackage(prefix + name).should().dependOnClassesThat(forbidden));
+        check(
+                noClasses()
+                        .that()
+                        .resideInAPackage(prefix + name)
+                        .should()
+                        .dependOnClassesThat(forbidden));
     }
 
-        private static void only(String library, String... homes) {
-            check(
-                    noClasses()
-                            .that()
-                            .resideOutsideOfPackages(packagesAnd(ROOT + "it..", homes))
-                            .should()
-                            .dependOnClassesThat()
-                            .resideInAPackage(library));
-        }
+    private static void only(String library, String... homes) {
+        check(
+                noClasses()
+                        .that()
+                        .resideOutsideOfPackages(packagesAnd(ROOT + "it..", homes))
+                        .should()
+                        .dependOnClassesThat()
+                        .resideInAPackage(library));
+    }
 
     private static void check(ArchRule rule) {
         rule.allowEmptyShould(true).check(CLASSES);

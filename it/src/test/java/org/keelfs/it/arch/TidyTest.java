@@ -74,7 +74,7 @@ final class TidyTest {
                     new Banned(
                             "@Disabled|@Enabled(If|On)|\\bassum(e|ing)(True|False|That)\\(",
                             mainOf(),
-                            "a test that runs; scripts/test says what a machine lacks"),
+                            "a test that runs; scripts/test says what a host lacks"),
                     new Banned(
                             "@Tag\\((?!Tags\\.)",
                             mainOf(),
@@ -87,7 +87,7 @@ final class TidyTest {
 
     private static final Pattern UNFINISHED =
             Pattern.compile("\\b(TO" + "DO|FIX" + "ME|XX" + "X)\\b|\\b[Ff]or no" + "w\\b");
-    private static final Pattern MACHINE_PATH =
+    private static final Pattern HOST_PATH =
             Pattern.compile("(?<![\\w.])/(wo" + "rk|ro" + "ot|fa" + "rm)/");
     private static final Pattern EMPTY_NAME =
             Pattern.compile(".*[a-z](Manager|Helper|Utils?|Impl|Data|Info)");
@@ -370,11 +370,10 @@ final class TidyTest {
     }
 
     @Test
-    void noPathOfOneMachineIsWrittenDown() {
+    void noPathOfOneHostIsWrittenDown() {
         eachLine(
                 TEXT,
-                (place, line) ->
-                        complainIf(MACHINE_PATH.matcher(line).find(), place, line.strip()));
+                (place, line) -> complainIf(HOST_PATH.matcher(line).find(), place, line.strip()));
         assertTidy();
     }
 

@@ -549,7 +549,7 @@ final class CommandLineTest {
         assertRefused(6, cluster.admin("volume", "create", "main", "--replicas", "1"), "main");
     }
 
-    /** Administrators wait for "healthy" before they restart the next machine. */
+    /** Administrators wait for "healthy" before they restart the next host. */
     @Test
     void aNodeThatHasJustEndedIsNotHealthy() {
         cluster.shell("echo there > chunk; sync chunk", SHELL).orThrow();

@@ -18,14 +18,14 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The Debian package on a new machine that boots its own systemd. Needs root. */
+/** The Debian package on a new host that boots its own systemd. Needs root. */
 @Timeout(value = 600, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.PACKAGE)
 final class PackageTest {
     private static final Duration PREPARE = Duration.ofSeconds(300);
     private static final Duration BOOT = Duration.ofSeconds(180);
 
-    /** Installs, makes a cluster and fills it. The machine then shuts down with a mount in use. */
+    /** Installs, makes a cluster and fills it. The host then shuts down with a mount in use. */
     private static final String FIRST_DAY =
             """
             dpkg -i /keelfs.deb
@@ -157,12 +157,12 @@ final class PackageTest {
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
 
-    private Path machine;
+    private Path host;
 
     /** A minimal Debian with the package in its root directory. */
     @BeforeEach
     void install() throws IOException {
-        machine = directory.resolve("machine");
+        host = directory.resolve("host");
         Path project = Path.of(System.getProperty("keelfs.root"));
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
@@ -177,30 +177,30 @@ final class PackageTest {
                         project,
                         environment,
                         "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
-                                .formatted(machine),
+                                .formatted(host),
                         PREPARE)
                 .orThrow();
         Files.copy(
                 Path.of(built.strip()),
-                machine.resolve("keelfs.deb"),
+                host.resolve("keelfs.deb"),
                 StandardCopyOption.REPLACE_EXISTING);
-        Path units = machine.resolve("etc/systemd/system");
+        Path units = host.resolve("etc/systemd/system");
         Files.writeString(units.resolve("test.service"), UNIT);
         Path wants = Files.createDirectories(units.resolve("multi-user.target.wants"));
         Files.createSymbolicLink(wants.resolve("test.service"), Path.of("../test.service"));
     }
 
     @Test
-    void aMachineWorksWithItForItsWholeLife() throws IOException {
+    void aHostWorksWithItForItsWholeLife() throws IOException {
         boot(FIRST_DAY);
         boot(SECOND_DAY);
         // Its links lead out of the directory, which JUnit would report one by one.
-        Shell.bash(directory, Map.of(), "rm -rf --one-file-system machine", PREPARE).orThrow();
+        Shell.bash(directory, Map.of(), "rm -rf --one-file-system host", PREPARE).orThrow();
     }
 
-    /** Boots the machine, runs a script on it, and shuts it down. */
+    /** Boots the host, runs a script on it, and shuts it down. */
     private void boot(String script) throws IOException {
-        Path file = machine.resolve("test.sh");
+        Path file = host.resolve("test.sh");
         Files.writeString(
                 file,
                 "#!/bin/bash\nexec >/output 2>&1\ntrap '{ code=$?; set +x; } 2>/dev/null; echo \"ended with $code\"; systemctl poweroff' EXIT\n"
@@ -212,9 +212,9 @@ final class PackageTest {
                         directory,
                         Map.of(),
                         "systemd-nspawn -D '%s' --machine=keelfs-test-%d --register=no --keep-unit --private-network --bind=/dev/fuse --system-call-filter='open_by_handle_at name_to_handle_at' --console=pipe --boot"
-                                .formatted(machine, ProcessHandle.current().pid()),
+                                .formatted(host, ProcessHandle.current().pid()),
                         BOOT);
-        String output = Files.readString(machine.resolve("output"));
+        String output = Files.readString(host.resolve("output"));
         assertTrue(output.endsWith("ended with 0\n"), () -> output + said);
     }
 }

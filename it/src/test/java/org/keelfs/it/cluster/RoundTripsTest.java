@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Counts what it costs to use a file that another mount has just written. Calls are counted, not
- * time: a busy machine changes nothing.
+ * time: a busy host changes nothing.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 120, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
@@ -65,7 +65,7 @@ final class RoundTripsTest {
                 - sum("keelfs_rpc_calls_total{method=\"renew\"", "mount2");
     }
 
-    private double forcedWrites() {
+    private double syncedWrites() {
         return sum("keelfs_store_sync_seconds_count", "node1", "node2", "node3");
     }
 
@@ -73,19 +73,19 @@ final class RoundTripsTest {
      * Runs a command at the second mount for each file that the first one has just written. The
      * first round trip of each looks up the directory.
      *
-     * @param forced forced writes of all nodes together, with those of the first mount
+     * @param synced synced writes of all nodes together, with those of the first mount
      */
-    private void check(String name, String command, int roundTrips, int forced) {
+    private void check(String name, String command, int roundTrips, int synced) {
         String make = "mkdir -p %s/{1..%d}; for i in {1..%2$d}; do echo hello > %1$s/$i/f; done";
         cluster.shell(make.formatted(name, FILES), SHELL).orThrow();
         double tripsBefore = roundTrips();
-        double forcedBefore = forcedWrites();
+        double syncedBefore = syncedWrites();
         String each = "cd '%s/%s'; for i in {1..%d}; do f=$i/f; %s || exit 1; done";
         cluster.shell(each.formatted(cluster.mount(2), name, FILES, command), SHELL).orThrow();
         double trips = (roundTrips() - tripsBefore) / FILES;
-        double syncs = (forcedWrites() - forcedBefore) / FILES;
+        double syncs = (syncedWrites() - syncedBefore) / FILES;
         assertTrue(trips <= roundTrips + OTHERS, name + ": " + trips + " round trips");
-        assertTrue(syncs <= forced + OTHERS, name + ": " + syncs + " forced writes");
+        assertTrue(syncs <= synced + OTHERS, name + ": " + syncs + " synced writes");
     }
 
     @Test
@@ -365,7 +365,7 @@ final class RoundTripsTest {
         assertTrue(calls < 2 + OTHERS, calls + " calls for each file");
     }
 
-    /** Of the first mount. Without FORCE: a busy disk makes these calls. */
+    /** Of the first mount. Without SYNC: a busy disk makes these calls. */
     private double metadataCalls() {
         return sum("keelfs_rpc_calls_total{method=\"submit\"", "mount1")
                 + sum("keelfs_rpc_calls_total{method=\"layout\"", "mount1");
@@ -421,7 +421,7 @@ final class RoundTripsTest {
         assertTrue(calls < 1, calls + " calls for each directory");
     }
 
-    /** As a database does. Each frame would be a forced write at its node. */
+    /** As a database does. Each frame would be a synced write at its node. */
     @Test
     void scatteredSectorsOfAnFsyncGoInOneFrame() {
         cluster.shell("dd if=/dev/zero of=scattered bs=4k count=8 conv=fsync status=none", SHELL)

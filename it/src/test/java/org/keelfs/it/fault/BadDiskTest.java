@@ -79,7 +79,7 @@ final class BadDiskTest {
     }
 
     @Test
-    void damagedSectorsAreRestoredAndABadDiskIsEmptied() {
+    void damagedSectorsAreRepairedAndABadDiskIsEmptied() {
         cluster.shell("head -c 9000000 /dev/urandom > big; sha256sum big > sum; sync .", SHELL)
                 .orThrow();
         cluster.stop("mount1");

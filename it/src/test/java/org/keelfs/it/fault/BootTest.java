@@ -19,7 +19,7 @@ import org.keelfs.it.cluster.Tags;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 
-/** Machines that boot in any order, with a late address, a wrong clock, or IPv6 only. */
+/** Hosts that boot in any order, with a late address, a wrong clock, or IPv6 only. */
 @Tag(Tags.FAULTS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS)
 final class BootTest {

@@ -38,10 +38,10 @@ final class CutOffTest {
     private static final int TERM_MS = 4_000;
     private static final int MARGIN_MS = 1_000;
 
-    /** Of B; A waits for B longer than that on a slow machine. */
+    /** Of B; A waits for B longer than that on a slow host. */
     private static final int OPERATION_TIMEOUT_MS = 8_000;
 
-    /** What a busy machine may add to a time that the rules bound. */
+    /** What a busy host may add to a time that the rules bound. */
     private static final int SLACK_MS = 6_000;
 
     /**
@@ -162,8 +162,8 @@ final class CutOffTest {
     }
 
     @AfterEach
-    void mend() {
-        network.mend();
+    void reconnect() {
+        network.reconnect();
     }
 
     @AfterAll
@@ -241,10 +241,10 @@ final class CutOffTest {
         shell("touch $LOCAL/cut").orThrow();
         programsOfACutOffMountAreToldInTime();
         awaitFile("refused");
-        network.mend();
-        long mendedNs = System.nanoTime();
+        network.reconnect();
+        long reconnectedNs = System.nanoTime();
         assertEquals("newer\n", shell("until cat $B/f; do :; done").orThrow());
-        long backMs = millisSince(mendedNs);
+        long backMs = millisSince(reconnectedNs);
         LOG.info("B was back after {} ms", backMs);
         assertTrue(backMs < BACK_MS + SLACK_MS, "B was back after " + backMs + " ms");
         shell("touch $LOCAL/back").orThrow();
@@ -297,7 +297,7 @@ final class CutOffTest {
         shell("touch $LOCAL/cut").orThrow();
         awaitFile("refused");
         assertEquals("newer\n", shell("cat $A/f").orThrow());
-        network.mend();
+        network.reconnect();
         assertEquals("newer\n", shell("until cat $B/f; do :; done").orThrow());
         shell("touch $LOCAL/back").orThrow();
         assertEquals(TOLD, program.join(SHELL).orThrow());
@@ -361,7 +361,7 @@ final class CutOffTest {
                 .orThrow();
         awaitReplicas();
         cluster.admin("fsck").orThrow();
-        network.mend();
+        network.reconnect();
         Cluster.await(
                 SHELL, "an open port", () -> !cluster.admin("status").output().contains(named));
     }
@@ -438,7 +438,7 @@ final class CutOffTest {
         awaitFile("ready");
         network.cut();
         shell("touch $LOCAL/cut; await $LOCAL/waits; sleep 2.5; test ! -e $LOCAL/synced").orThrow();
-        network.mend();
+        network.reconnect();
         assertEquals("base\nmore\n", program.join(SHELL).orThrow());
         assertEquals("base\nmore\n", shell("cat $A/s").orThrow());
     }

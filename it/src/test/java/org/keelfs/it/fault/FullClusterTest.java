@@ -129,15 +129,17 @@ final class FullClusterTest {
     @Test
     @Tag(Tags.FAULTS)
     void silentNodesFailARenameOverAFile() {
-        shell("mkdir $A/mute; for f in 1 2 f; do seq 9 > $A/mute/$f; done; sync $A/mute/*")
+        shell(
+                        "mkdir $A/non-voting; for f in 1 2 f; do seq 9 > $A/non-voting/$f; done; sync $A/non-voting/*")
                 .orThrow();
         cluster.stop("node1");
         Shell.Result moved =
-                shell("rm $A/mute/[12]; seq 99 > $A/mute/new; mv $A/mute/new $A/mute/f");
+                shell(
+                        "rm $A/non-voting/[12]; seq 99 > $A/non-voting/new; mv $A/non-voting/new $A/non-voting/f");
         assertTrue(moved.errors().contains("Input/output error"), moved::toString);
         cluster.kill9("mount1");
         cluster.up();
-        shell("seq 9 | cmp - $B/mute/f").orThrow();
+        shell("seq 9 | cmp - $B/non-voting/f").orThrow();
     }
 
     /** The writer never pauses, so the file has dirty bytes whenever its size is sent. */

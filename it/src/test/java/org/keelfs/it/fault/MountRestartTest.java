@@ -72,7 +72,7 @@ final class MountRestartTest {
         }
     }
 
-    /** As two machines have it that were cloned from one image. */
+    /** As two hosts have it that were cloned from one image. */
     private static void aCopyOfALivingMountTakesAnIdentityOfItsOwn(
             Cluster cluster, String variables) throws IOException {
         Path original = cluster.data("mount1").resolve("mount.id");

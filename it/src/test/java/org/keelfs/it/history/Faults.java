@@ -87,7 +87,7 @@ final class Faults {
         return System.nanoTime();
     }
 
-    /** Also a short pause may cost the leases: what the machine does besides adds to it. */
+    /** Also a short pause may cost the leases: what the host does besides adds to it. */
     private void pauseMount(int mount, long ms) throws InterruptedException {
         long begunNs = System.nanoTime();
         long resumedNs = pause("mount" + mount, ms);

@@ -82,7 +82,7 @@ final class HistoryRun implements AutoCloseable {
     }
 
     /**
-     * Starts the programs. On a busy machine they go on after the seconds, until the history has
+     * Starts the programs. On a busy host they go on after the seconds, until the history has
      * enough calls to mean something.
      */
     void start(String directory, int perMount, long seed, long seconds, String flags) {

@@ -106,7 +106,7 @@ final class DashboardTest {
         return cluster.admin("dashboard").orThrow().strip();
     }
 
-    /** For the documentation: without the names of this machine. */
+    /** For the documentation: without the names of this host. */
     private void screenshot(String name) throws IOException {
         String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
         browser.replace(host + ":" + cluster.directory(), "db1:/srv");

@@ -11,7 +11,7 @@ class LargeDirectoryTest extends MountTest {
     /** For a long run: {@code -Dkeelfs.posix.entries=1000000}. */
     private static final int ENTRIES = Integer.getInteger("keelfs.posix.entries", 20_000);
 
-    /** A second for each 100, which is a tenth of what a busy machine does. The test ends by it. */
+    /** A second for each 100, which is a tenth of what a busy host does. The test ends by it. */
     private static final Duration TIMEOUT = Duration.ofSeconds(60 + ENTRIES / 100);
 
     @Test

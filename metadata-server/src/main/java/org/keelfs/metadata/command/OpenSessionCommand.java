@@ -11,7 +11,7 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 
 /**
- * Opens a session. Refused with ENOENT when the volume does not exist. Forced before it is
+ * Opens a session. Refused with ENOENT when the volume does not exist. Synced before it is
  * answered, because timestamps contain session numbers.
  *
  * @param volume name

@@ -7,9 +7,9 @@ import org.keelfs.namespace.Tables;
 
 /** Reserves a range of epochs, and answers the first one. */
 public record ReserveEpochsCommand() implements MetadataCommand<Long> {
-    /** Epochs whose ranges are forced into this log before their first use. */
+    /** Epochs whose ranges are synced into this log before their first use. */
     public static Epochs epochsOf(MetadataLog log) {
-        return new Epochs(() -> log.submitForced(new ReserveEpochsCommand()).join());
+        return new Epochs(() -> log.submitSynced(new ReserveEpochsCommand()).join());
     }
 
     @Override

@@ -6,7 +6,7 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 
 /**
- * An administrator pauses healing, lets it go on, or limits it. The result is the limit in force:
+ * An administrator pauses healing, lets it go on, or limits it. The result is the limit in effect:
  * bytes per second for each node that copies, or 0 while healing is paused.
  *
  * @param bytesPerSecond the new limit; 0: it stays
@@ -27,11 +27,11 @@ public record SetHealingCommand(boolean pause, boolean resume, long bytesPerSeco
         if (bytesPerSecond > 0) {
             tables.putCounter(Counter.HEALING_RATE, bytesPerSecond);
         }
-        return inForce(tables, configured);
+        return inEffect(tables, configured);
     }
 
     /** The limit on record, or 0 while healing is paused. */
-    public static long inForce(Tables tables, long configured) {
+    public static long inEffect(Tables tables, long configured) {
         long set = tables.counter(Counter.HEALING_RATE);
         boolean paused = tables.counter(Counter.HEALING_PAUSED) != 0;
         return paused ? 0 : set == 0 ? configured : set;

@@ -160,14 +160,14 @@ final class CheckRun implements Runnable {
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
         var found = new ListedFindings<Verdict>(replicaRepair::isPossible);
         check.run(_ -> true, verdicts -> verdicts.forEach(found::add));
-        var mender = new ReplicaMender(parts, check, replicaRepair, report);
-        List<Verdict> left = mender.mend(found.listed());
+        var healer = new ReplicaHealer(parts, check, replicaRepair, report);
+        List<Verdict> left = healer.heal(found.listed());
         Set<ChunkId> bad =
                 left.stream().map(verdict -> verdict.row().id()).collect(Collectors.toSet());
         List<Verdict> repaired = new ArrayList<>(found.listed());
         repaired.removeIf(verdict -> bad.contains(verdict.row().id()));
-        tell(findings(repaired, mender), true);
-        tell(findings(left, mender), false);
+        tell(findings(repaired, healer), true);
+        tell(findings(left, healer), false);
         report.addLeft(found.others());
         boolean complete = found.others() == 0;
         CompletableFuture.runAsync(() -> tellStatus(left, complete, beganNs), parts.executor())
@@ -190,8 +190,8 @@ final class CheckRun implements Runnable {
         }
     }
 
-    private List<Finding> findings(List<Verdict> verdicts, ReplicaMender mender) {
-        return verdicts.stream().map(v -> v.finding(nodeNames, mender.note(v))).toList();
+    private List<Finding> findings(List<Verdict> verdicts, ReplicaHealer healer) {
+        return verdicts.stream().map(v -> v.finding(nodeNames, healer.note(v))).toList();
     }
 
     // ---- sectors ----

@@ -12,7 +12,7 @@ import org.keelfs.namespace.RowRepair;
  * @param inode the file or directory, or null
  * @param chunk the chunk, or null
  * @param detail what is wrong, as half a sentence
- * @param repair the change of the tables that mends it; null when no such change does
+ * @param repair the change of the tables that repairs it; null when no such change does
  */
 record Finding(
         Kind kind,
@@ -31,7 +31,7 @@ record Finding(
         PARENT,
         /** The size of a directory or symlink, or chunks behind the end of a file. */
         SIZE,
-        /** A place of a file with a chunk that does not exist. */
+        /** A position of a file with a chunk that does not exist. */
         MISSING_CHUNK,
         /** A chunk that no file has. */
         UNUSED_CHUNK,

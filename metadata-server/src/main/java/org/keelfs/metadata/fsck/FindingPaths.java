@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Tables;
@@ -72,10 +72,10 @@ final class FindingPaths {
 
     private void searchChunks(InodeRow file) {
         long next = 0;
-        List<ChunkPlace> places;
+        List<ChunkMapEntry> places;
         do {
-            places = tables.placesFrom(file.id(), next, TableCheck.PAGE);
-            for (ChunkPlace place : places) {
+            places = tables.chunkMapFrom(file.id(), next, TableCheck.PAGE);
+            for (ChunkMapEntry place : places) {
                 Set<InodeId> found = files.get(place.chunk());
                 if (found != null) {
                     found.add(file.id());

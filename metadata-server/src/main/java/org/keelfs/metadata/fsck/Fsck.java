@@ -110,7 +110,7 @@ public final class Fsck {
         Set<NodeId> due = parts.nodes().toCompare(nowNs);
         Set<ChunkId> missed = parts.nodes().chunksToCompare(nowNs);
         if (!due.isEmpty() || !missed.isEmpty()) {
-            catchUp = thread.submit(new NodeCatchUp(parts, due, missed));
+            catchUp = thread.submit(new AntiEntropy(parts, due, missed));
         }
     }
 

@@ -15,7 +15,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
         /** The node answers. A chunk that was never written has no seal and no sector anywhere. */
         VOTES("has another version"),
         /** The node answers, but its store may lack writes that it acknowledged (R12). */
-        MUTE("is an older copy"),
+        NON_VOTING("is an older copy"),
         /** The node claims a seal in an epoch that was never drawn for the chunk. */
         UNTRUE("claims a seal that cannot exist"),
         /** The node answers that it has lost data. */
@@ -46,7 +46,7 @@ record Replica(NodeId node, State state, long sealed, Digest digest) {
 
     /** Whether its seal and digest are known. */
     boolean answers() {
-        return votes() || state == State.MUTE;
+        return votes() || state == State.NON_VOTING;
     }
 
     /** Whether the replica is lost for ever. A silent replica does not count as lost. */

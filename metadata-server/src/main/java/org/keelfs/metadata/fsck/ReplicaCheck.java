@@ -33,8 +33,8 @@ final class ReplicaCheck {
     /** Chunks that wait for another look. */
     private static final int SUSPECTS_MAX = 10_000;
 
-    /** Places of one file that are counted for an empty chunk. */
-    private static final int PLACES_MAX = 1_024;
+    /** Positions of one file that are counted for an empty chunk. */
+    private static final int POSITIONS_MAX = 1_024;
 
     private final MetadataLog log;
     private final Executor executor;
@@ -124,8 +124,8 @@ final class ReplicaCheck {
         if (rows.isEmpty()) {
             return List.of();
         }
-        // A query makes the nodes promise its epoch, so force the log first.
-        var _ = log.forceRead().join();
+        // A query makes the nodes promise its epoch, so sync the log first.
+        var _ = log.syncRead().join();
         List<List<Replica>> replicas =
                 CompletableFuture.completedFuture(rows)
                         .thenComposeAsync(query::ask, executor)
@@ -156,9 +156,9 @@ final class ReplicaCheck {
                         return false;
                     }
                     long sectors = file.attributes().allocatedSectors();
-                    int places = tables.placesFrom(file.id(), 0, PLACES_MAX).size();
-                    long others = (places - 1L) * volume.chunkBytes() / SectorRun.SECTOR_BYTES;
-                    return places < PLACES_MAX && sectors > others;
+                    int positions = tables.chunkMapFrom(file.id(), 0, POSITIONS_MAX).size();
+                    long others = (positions - 1L) * volume.chunkBytes() / SectorRun.SECTOR_BYTES;
+                    return positions < POSITIONS_MAX && sectors > others;
                 });
     }
 }

@@ -14,7 +14,10 @@ import org.keelfs.register.Digest;
 final class ReplicaChoice {
     private ReplicaChoice() {}
 
-    /** Whether the replica has a seal and sectors. A mute one stays mute where it is found. */
+    /**
+     * Whether the replica has a seal and sectors. A non-voting one stays non-voting where it is
+     * found.
+     */
     static boolean holds(Replica replica) {
         return replica.answers() && replica.sealed() > 0 && !replica.digest().equals(Digest.EMPTY);
     }

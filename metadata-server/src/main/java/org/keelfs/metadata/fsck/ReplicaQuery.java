@@ -21,7 +21,7 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterReply.Reason;
 import org.keelfs.register.RegisterRequest;
@@ -31,8 +31,8 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /**
- * Asks the nodes for the seals and digests of chunks, in the epoch that is in force. So a seal or a
- * write that is under way goes on. Confined to the service's executor.
+ * Asks the nodes for the seals and digests of chunks, in the epoch that is in effect. So a seal or
+ * a write that is under way goes on. Confined to the service's executor.
  */
 final class ReplicaQuery {
     /** Chunks of one query: a millisecond for their capabilities. */
@@ -97,8 +97,8 @@ final class ReplicaQuery {
 
     private CompletableFuture<List<List<Replica>>> send(
             List<ChunkRow> rows, Map<NodeId, Batch> batches, List<List<Replica>> unanswered) {
-        Map<NodeId, Muteness> mutes = new HashMap<>();
-        nodes.all().forEach(node -> mutes.put(node.row().id(), node.row().mute()));
+        Map<NodeId, NonVoting> nonVoting = new HashMap<>();
+        nodes.all().forEach(node -> nonVoting.put(node.row().id(), node.row().nonVoting()));
         Map<NodeId, CompletableFuture<Map<ChunkId, Replica>>> answers = new HashMap<>();
         batches.forEach((node, batch) -> answers.put(node, call(node, batch)));
         return CompletableFuture.allOf(answers.values().toArray(CompletableFuture<?>[]::new))
@@ -111,20 +111,23 @@ final class ReplicaQuery {
                                         .get(i)
                                         .replaceAll(
                                                 r ->
-                                                        muted(
+                                                        withVote(
                                                                 answered(answers, chunk, r),
-                                                                mutes,
+                                                                nonVoting,
                                                                 since));
                             }
                             return unanswered;
                         });
     }
 
-    /** A mute node answers the questions of healing like any other. */
-    private static Replica muted(Replica replica, Map<NodeId, Muteness> mutes, long membersSince) {
+    /** A non-voting node answers the questions of healing like any other. */
+    private static Replica withVote(
+            Replica replica, Map<NodeId, NonVoting> nonVoting, long membersSince) {
         return replica.votes()
-                        && mutes.getOrDefault(replica.node(), Muteness.NONE).covers(membersSince)
-                ? new Replica(replica.node(), State.MUTE, replica.sealed(), replica.digest())
+                        && nonVoting
+                                .getOrDefault(replica.node(), NonVoting.NONE)
+                                .covers(membersSince)
+                ? new Replica(replica.node(), State.NON_VOTING, replica.sealed(), replica.digest())
                 : replica;
     }
 

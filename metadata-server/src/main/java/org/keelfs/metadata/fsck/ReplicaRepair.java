@@ -13,7 +13,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
 /**
- * Decides how the replicas of a chunk are mended: with a seal that brings all of them to the same
+ * Decides how the replicas of a chunk are healed: with a seal that brings all of them to the same
  * contents, on other nodes in place of removed ones. A silent node keeps its replica and its vote.
  *
  * @param repairs whether any replica may be changed
@@ -40,7 +40,7 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
 
     /**
      * Plans the repair of a chunk for which {@link #isPossible} holds. Without a majority the best
-     * replicas decide alone, also mute ones: what only the others had is gone.
+     * replicas decide alone, also non-voting ones: what only the others had is gone.
      *
      * @param members all nodes
      * @param candidates nodes that may get a replica

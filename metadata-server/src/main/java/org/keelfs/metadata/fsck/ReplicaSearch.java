@@ -75,7 +75,7 @@ final class ReplicaSearch {
     /** Lets the server delete and heal again. Refused if a node was silent. */
     boolean endRestore() {
         boolean ends =
-                silent.isEmpty() && parts.log().submitForced(new RestoreStep.End(restore)).join();
+                silent.isEmpty() && parts.log().submitSynced(new RestoreStep.End(restore)).join();
         if (ends) {
             LOG.info("The restore is accepted: the server deletes and heals again");
         }
@@ -155,7 +155,7 @@ final class ReplicaSearch {
             changes.add(new ChunkChange.Searched(row.id(), at, fresh.get(i)));
         }
         steps.onRows(rows.size());
-        return parts.log().submitForced(new RestoreStep.Found(restore, changes, upTo)).join();
+        return parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)).join();
     }
 
     /** A copy begins with its origin. A chunk behind the size may never have been written. */

@@ -77,7 +77,7 @@ final class RowRepairs {
             boolean clear = touched.containsAll(log.read(repair::touched));
             var applied =
                     clear
-                            ? log.submitForced(new RepairCommand(repair))
+                            ? log.submitSynced(new RepairCommand(repair))
                             : CompletableFuture.completedFuture(false);
             var _ =
                     applied.whenCompleteAsync(

@@ -11,7 +11,7 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
@@ -24,7 +24,7 @@ import org.keelfs.namespace.VolumeRow;
 
 /**
  * Compares all rows of one consistent state of the tables. So changes meanwhile cause no finding.
- * The check reads each inode, name, place and chunk twice at most.
+ * The check reads each inode, name, position and chunk twice at most.
  */
 final class TableCheck {
     /** Rows that are read at a time. */
@@ -65,10 +65,10 @@ final class TableCheck {
                     if (row.isDirectory()) {
                         checkDirectory(row);
                     } else {
-                        checkPlaces(row);
+                        checkPositions(row);
                     }
                 });
-        countRemovedPlaces();
+        countRemovedPositions();
         forEachChunk(
                 row -> {
                     ChunkId origin = row.origin();
@@ -180,7 +180,7 @@ final class TableCheck {
         }
     }
 
-    private void checkPlaces(InodeRow file) {
+    private void checkPositions(InodeRow file) {
         var a = file.attributes();
         if (!a.isRegular()) {
             if (file.target().length > 0 && a.size() != file.target().length) {
@@ -188,7 +188,7 @@ final class TableCheck {
             }
             return;
         }
-        ChunkPlace last = countPlaces(file.id());
+        ChunkMapEntry last = countPositions(file.id());
         VolumeRow volume = tables.volume(file.volume());
         if (last == null || volume == null) {
             return;
@@ -215,39 +215,39 @@ final class TableCheck {
     }
 
     /** Counts the chunks of a file. Returns the last one that is not being removed, or null. */
-    private @Nullable ChunkPlace countPlaces(InodeId file) {
-        ChunkPlace last = null;
+    private @Nullable ChunkMapEntry countPositions(InodeId file) {
+        ChunkMapEntry last = null;
         long next = 0;
-        List<ChunkPlace> places;
+        List<ChunkMapEntry> positions;
         do {
-            places = tables.placesFrom(file, next, PAGE);
-            for (ChunkPlace place : places) {
-                references.add(place.chunk().value());
-                if (tables.chunk(place.chunk()) == null) {
-                    String detail = "%s at place %d does not exist";
+            positions = tables.chunkMapFrom(file, next, PAGE);
+            for (ChunkMapEntry entry : positions) {
+                references.add(entry.chunk().value());
+                if (tables.chunk(entry.chunk()) == null) {
+                    String detail = "%s at position %d does not exist";
                     report(
                             Kind.MISSING_CHUNK,
                             file,
-                            detail.formatted(place.chunk(), place.index()),
+                            detail.formatted(entry.chunk(), entry.index()),
                             null);
                 }
-                next = place.index() + 1;
+                next = entry.index() + 1;
             }
-            List<ChunkPlace> present = tables.present(file, places);
+            List<ChunkMapEntry> present = tables.present(file, positions);
             last = present.isEmpty() ? last : present.getLast();
-        } while (places.size() == PAGE);
+        } while (positions.size() == PAGE);
         return last;
     }
 
-    /** Deleted files keep their places until the removal has reached them. */
-    private void countRemovedPlaces() {
+    /** Deleted files keep their positions until the removal has reached them. */
+    private void countRemovedPositions() {
         InodeId last = new InodeId(0);
         List<RemovalRow> rows;
         do {
             rows = tables.removalsAfter(last, PAGE);
             for (RemovalRow row : rows) {
                 if (tables.inode(row.inode()) == null) {
-                    var _ = countPlaces(row.inode());
+                    var _ = countPositions(row.inode());
                 }
                 last = row.inode();
             }

@@ -74,7 +74,7 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
         return witnesses.isEmpty() ? newest(among) : witnesses;
     }
 
-    /** The same for a repair. Mute replicas count only where the others are no majority. */
+    /** The same for a repair. Non-voting replicas count only where the others are no majority. */
     List<Replica> best() {
         return best(row, candidates());
     }

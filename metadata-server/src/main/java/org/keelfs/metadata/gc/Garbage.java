@@ -101,13 +101,13 @@ public final class Garbage {
     }
 
     /**
-     * A node cannot bring a deleted chunk back. So the log is forced before the node gets the
+     * A node cannot bring a deleted chunk back. So the log is synced before the node gets the
      * order.
      */
     private CompletableFuture<List<DropChunk>> durable(List<DropChunk> drops) {
         return drops.isEmpty()
                 ? CompletableFuture.completedFuture(drops)
-                : log.forceRead().thenApply(_ -> drops);
+                : log.syncRead().thenApply(_ -> drops);
     }
 
     private static DropChunk drop(GarbageRow row) {

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Moves replicas to other nodes (R9): from lost and draining nodes, and where two replicas of a
- * chunk share a rack or a machine without need. The node that gets a replica first copies the chunk
+ * chunk share a rack or a host without need. The node that gets a replica first copies the chunk
  * from the others, while programs go on using it. Only then the set changes, and requests for the
  * chunk wait for some round trips. The old replica keeps its vote until the new set is committed.
  * Confined to the service's executor.
@@ -231,7 +231,7 @@ public final class Healer {
 
     private MoveChooser chooser(long nowNs) {
         return new MoveChooser(
-                nodes.places(nowNs), nodes.candidates(nowNs), leaving, nodes.replacements());
+                nodes.allNodes(nowNs), nodes.candidates(nowNs), leaving, nodes.replacements());
     }
 
     /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
@@ -345,7 +345,7 @@ public final class Healer {
      *
      * @param row the chunk as it was when this was decided
      */
-    public CompletableFuture<Long> mend(ChunkRow row, Reseal reseal) {
+    public CompletableFuture<Long> heal(ChunkRow row, Reseal reseal) {
         if (moving.contains(row.id())) {
             return CompletableFuture.failedFuture(
                     new FsException(Errno.EAGAIN, "the chunk is being moved"));
@@ -356,11 +356,11 @@ public final class Healer {
     }
 
     /**
-     * Orders a node to restore the damaged sectors of its replica from the other replicas, and from
+     * Orders a node to repair the damaged sectors of its replica from the other replicas, and from
      * those that nodes outside of the set still have. The node takes only the very versions that it
      * lost.
      */
-    public void restore(NodeId node, ChunkId chunk) {
+    public void repairSectors(NodeId node, ChunkId chunk) {
         if (!lostRanges.pauses(chunk, clock.nanoTime())) {
             search(node, chunk);
         }
@@ -377,7 +377,7 @@ public final class Healer {
             Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
             sources.addAll(spares.getOrDefault(chunk, Set.of()));
             var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));
-            run(chunk, driver.restore(all, node), false);
+            run(chunk, driver.repairSectors(all, node), false);
         }
     }
 

@@ -32,7 +32,7 @@ public final class LostRanges {
     public record LostPart(
             ChunkId chunk, NodeId node, int sectors, List<SectorRun> runs, long searchedNs) {}
 
-    /** A member has tried to restore its damaged sectors. */
+    /** A member has tried to repair its damaged sectors. */
     void onSearched(ChunkId chunk, NodeId node, MoveChunkReply reply, long nowNs) {
         LostPart known = chunks.get(chunk);
         if (reply.getLostSectors() == 0) {

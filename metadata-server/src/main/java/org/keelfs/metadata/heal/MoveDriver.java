@@ -43,8 +43,8 @@ final class MoveDriver {
     /** Other requests for the chunk wait for this long at most. */
     private static final long CHANGE_TIMEOUT_MS = 5_000;
 
-    /** The same where replicas are mended: the seal may carry a whole chunk to each. */
-    private static final long MEND_TIMEOUT_MS = 25_000;
+    /** The same where replicas are healed: the seal may carry a whole chunk to each. */
+    private static final long HEAL_TIMEOUT_MS = 25_000;
 
     /** Sectors of the largest chunk. Those behind the end of a smaller one were never written. */
     private static final int CHUNK_SECTORS_MAX = 16_384;
@@ -99,7 +99,7 @@ final class MoveDriver {
     }
 
     /** Brings the damaged sectors of a replica back from the other replicas. */
-    CompletableFuture<Long> restore(ChunkRow row, NodeId node) {
+    CompletableFuture<Long> repairSectors(ChunkRow row, NodeId node) {
         return order(row, node, null, 0, COPY_TIMEOUT_MS)
                 .thenApplyAsync(
                         reply -> {
@@ -112,7 +112,7 @@ final class MoveDriver {
                         executor);
     }
 
-    /** Seals the chunk in a fresh epoch, and puts the new set into force. */
+    /** Seals the chunk in a fresh epoch, and puts the new set into effect. */
     private CompletableFuture<Void> seal(ChunkRow before, Reseal reseal) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
         // A rescue may rest on the row's digest, and must not follow another one.
@@ -131,7 +131,7 @@ final class MoveDriver {
     }
 
     private CompletableFuture<Void> sealIn(ChunkRow fresh, Reseal reseal) {
-        long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : MEND_TIMEOUT_MS;
+        long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : HEAL_TIMEOUT_MS;
         return order(fresh, reseal.sealer(), reseal, 0, timeoutMs)
                 .thenComposeAsync(
                         reply -> {
@@ -165,7 +165,7 @@ final class MoveDriver {
     /** Orders nodes outside of the set to delete their replicas, when the set is on record. */
     void giveAway(ChunkRow row, Collection<NodeId> holders) {
         var _ =
-                log.forceRead()
+                log.syncRead()
                         .thenRunAsync(
                                 () ->
                                         holders.stream()
@@ -221,7 +221,7 @@ final class MoveDriver {
                         .setSectors(CHUNK_SECTORS_MAX)
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
-                        .setRestore(reseal == null && row.replicas().contains(target))
+                        .setRepairSectors(reseal == null && row.replicas().contains(target))
                         .setBytesPerSecond(bytesPerSecond);
         ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));
@@ -253,7 +253,7 @@ final class MoveDriver {
             // Any node can cause an order to copy. Requests of epoch 0 can change no replica.
             return row.withEpoch(0);
         }
-        // No store is mute for a set of the fresh epoch.
+        // No store is non-voting for a set of the fresh epoch.
         return reseal.rescues() ? row.withReplicas(row.replicas()) : row;
     }
 

@@ -11,7 +11,7 @@ import org.keelfs.model.ReplicaSet;
  * @param voters replicas that decide about the contents
  * @param to the replica set from now on
  * @param whole members that have to be sealed, beyond a majority
- * @param rescues whether the voters decide alone, although they are mute or no majority
+ * @param rescues whether the voters decide alone, although they are non-voting or no majority
  */
 public record Reseal(
         NodeId sealer, List<NodeId> voters, ReplicaSet to, List<NodeId> whole, boolean rescues) {

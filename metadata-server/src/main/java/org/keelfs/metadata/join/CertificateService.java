@@ -53,7 +53,7 @@ public final class CertificateService {
     /**
      * @param signing runs tasks that use the authority's key and write files
      * @param joins null: this server has no authority
-     * @param joinPort 0: no machine can join here
+     * @param joinPort 0: no host can join here
      * @param refuse ends connections of revoked certificates; gets all of them each time
      */
     public CertificateService(
@@ -78,7 +78,7 @@ public final class CertificateService {
         refuseRevoked();
     }
 
-    /** Puts the revocations of the tables into force. */
+    /** Puts the revocations of the tables into effect. */
     public void refuseRevoked() {
         refuse(log.read(tables -> tables.revocations()));
     }
@@ -188,7 +188,7 @@ public final class CertificateService {
                 CompletableFuture.supplyAsync(
                                 () -> revocation(request, rpc.peer().commonName(), known), signing)
                         .thenComposeAsync(command -> log.submit(command), executor)
-                        .thenCompose(done -> log.force(done.position()).thenApply(_ -> done))
+                        .thenCompose(done -> log.sync(done.position()).thenApply(_ -> done))
                         .whenCompleteAsync(
                                 (done, failure) -> {
                                     if (failure != null) {

@@ -14,7 +14,7 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The port at which machines without a certificate join. Thread-safe. */
+/** The port at which hosts without a certificate join. Thread-safe. */
 public final class JoinPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JoinPort.class);
 
@@ -42,7 +42,7 @@ public final class JoinPort implements AutoCloseable {
             this.port = new OpenPort(address, threads, this::serve);
         } catch (IOException e) {
             throw new BindException(
-                    "cannot listen for new machines on " + address + ": " + e.getMessage());
+                    "cannot listen for new hosts on " + address + ": " + e.getMessage());
         }
     }
 

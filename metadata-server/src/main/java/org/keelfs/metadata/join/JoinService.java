@@ -25,7 +25,7 @@ import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Invites machines, and issues certificates to those that were invited. Thread-safe. */
+/** Invites hosts, and issues certificates to those that were invited. Thread-safe. */
 public final class JoinService {
     private static final Logger LOG = LoggerFactory.getLogger(JoinService.class);
 
@@ -34,11 +34,11 @@ public final class JoinService {
 
     private static final int PROOF_BYTES = 32;
 
-    /** Two days: for machines that are installed over a weekend. */
+    /** Two days: for hosts that are installed over a weekend. */
     private static final int MINUTES_MAX = 2 * 24 * 60;
 
-    /** The longest name of a machine. Its certificates have longer names. */
-    private static final int MACHINE_CHARS_MAX = 48;
+    /** The longest name of a host. Its certificates have longer names. */
+    private static final int HOST_CHARS_MAX = 48;
 
     private final Invitations invitations = new Invitations();
     private final CertificateAuthority authority;
@@ -50,7 +50,7 @@ public final class JoinService {
     /**
      * @param nodeNames names of all storage nodes on record; may wait
      * @param revoked whether the certificate of this holder is revoked
-     * @param metadataPort for machines that have joined
+     * @param metadataPort for hosts that have joined
      */
     public JoinService(
             CertificateAuthority authority,
@@ -68,7 +68,7 @@ public final class JoinService {
     /**
      * Opens an invitation. It ends when the certificate of the inviter is revoked.
      *
-     * @param port at which the machine can join
+     * @param port at which the host can join
      */
     InviteReply invite(InviteRequest request, PeerIdentity inviter, int port) {
         var reply = InviteReply.newBuilder();
@@ -91,10 +91,10 @@ public final class JoinService {
     }
 
     /**
-     * Issues the certificates that a machine asks for. One machine at a time, because names must
-     * differ. A machine that is refused may try again with the same token.
+     * Issues the certificates that a host asks for. One host at a time, because names must differ.
+     * A host that is refused may try again with the same token.
      *
-     * @param from address of the machine, for the log
+     * @param from address of the host, for the log
      */
     synchronized JoinReply join(JoinRequest request, String from) {
         var open = invitations.find(request.getProof(), clock.nanoTime());
@@ -104,13 +104,13 @@ public final class JoinService {
                     "this token was used, or its time is over; `keelfs cluster invite` prints another");
         }
         InviteRequest invitation = open.request();
-        String machine = request.getMachine();
-        if (machine.length() > MACHINE_CHARS_MAX || !machine.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
-            return refused(from, "a machine has a name of letters, digits and dashes");
+        String hostname = request.getHostname();
+        if (hostname.length() > HOST_CHARS_MAX || !hostname.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
+            return refused(from, "a host has a name of letters, digits and dashes");
         }
         if (request.getNodeKeysCount() > MessageLimits.JOINING_NODES_MAX) {
             return refused(
-                    from, "a machine has at most " + MessageLimits.JOINING_NODES_MAX + " nodes");
+                    from, "a host has at most " + MessageLimits.JOINING_NODES_MAX + " nodes");
         }
         try {
             requireAllowed(request, invitation);
@@ -201,13 +201,13 @@ public final class JoinService {
         }
         Set<String> taken = nodeNames.get();
         for (ByteString key : request.getNodeKeysList()) {
-            String name = authority.freeName(request.getMachine() + "-node", taken);
+            String name = authority.freeName(request.getHostname() + "-node", taken);
             reply.addNodeCertificates(
                     encoded(authority.issue(name, Role.NODE, List.of(), key.toByteArray())));
             LOG.info("{} joins with the storage node {}", from, name);
         }
         if (!request.getClientKey().isEmpty()) {
-            String name = authority.freeName(request.getMachine() + "-client", taken);
+            String name = authority.freeName(request.getHostname() + "-client", taken);
             reply.setClientCertificate(
                             encoded(
                                     authority.issue(

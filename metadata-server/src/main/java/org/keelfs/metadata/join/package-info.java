@@ -1,4 +1,4 @@
-/** Machines that join the cluster: their invitations and certificates. */
+/** Hosts that join the cluster: their invitations and certificates. */
 @NullMarked
 package org.keelfs.metadata.join;
 

@@ -6,7 +6,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.InodeId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -30,16 +30,16 @@ final class ChunkSearch {
         InodeId inode = new InodeId(want.getInode());
         long from = want.getChunkIndex();
         int limit = Math.clamp(want.getFind(), 1, MessageLimits.FOUND_CHUNKS_MAX);
-        List<ChunkPlace> found = List.of();
+        List<ChunkMapEntry> found = List.of();
         for (int looks = 0; from >= 0 && looks < LOOKS_MAX; looks++) {
-            found = tables.placesFrom(inode, from, limit);
-            List<ChunkPlace> present = tables.present(inode, found);
+            found = tables.chunkMapFrom(inode, from, limit);
+            List<ChunkMapEntry> present = tables.present(inode, found);
             if (found.size() < limit) {
                 found = present;
             }
             from = present.isEmpty() && !found.isEmpty() ? found.getLast().index() + 1 : -1;
         }
-        return found.stream().map(ChunkPlace::index).toList();
+        return found.stream().map(ChunkMapEntry::index).toList();
     }
 
     /**

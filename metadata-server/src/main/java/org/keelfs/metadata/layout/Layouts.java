@@ -45,7 +45,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Answers layout requests. The {@link LayoutTable} decides. All changes of a request are one
- * record, which is forced before the answer leaves. Confined to the service's executor.
+ * record, which is synced before the answer leaves. Confined to the service's executor.
  */
 public final class Layouts {
     private static final Logger LOG = LoggerFactory.getLogger(Layouts.class);
@@ -83,7 +83,7 @@ public final class Layouts {
                         leases,
                         new LayoutRules(LayoutRules.SEAL_TIMEOUT_NS),
                         epochs::draw,
-                        this::place);
+                        this::position);
     }
 
     /**
@@ -120,13 +120,13 @@ public final class Layouts {
                         : want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ);
     }
 
-    private ReplicaSet place(int replicas, long epoch) {
+    private ReplicaSet position(int replicas, long epoch) {
         try {
             ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
             nodes.notePlaced(chosen);
             return chosen;
         } catch (FsException e) {
-            limited.say("place", "Cannot place a chunk: " + e.getMessage());
+            limited.say("position", "Cannot position a chunk: " + e.getMessage());
             throw e;
         }
     }
@@ -175,12 +175,12 @@ public final class Layouts {
     }
 
     /**
-     * Epochs and new chunks survive a power cut before any session uses them. Their places stay
+     * Epochs and new chunks survive a power cut before any session uses them. Their positions stay
      * closed until then: a mount may ask again before it has the first answer.
      */
     private void record(Work work) {
         var _ =
-                log.submitForced(new ChunkCommand(work.changes()))
+                log.submitSynced(new ChunkCommand(work.changes()))
                         .whenCompleteAsync(
                                 (rows, failure) -> {
                                     if (failure == null) {
@@ -290,24 +290,24 @@ public final class Layouts {
 
     /** Draws a fresh epoch for a change of the chunk's replica set. No session may use it yet. */
     public CompletableFuture<ChunkRow> drawForChange(ChunkRow row) {
-        return forced(new ChunkChange.Fence(row.id(), epochs.draw()));
+        return synced(new ChunkChange.Fence(row.id(), epochs.draw()));
     }
 
     /**
-     * Puts the new replica set into force. The chunk is OPEN there in its present epoch, and a copy
-     * needs its origin no more.
+     * Puts the new replica set into effect. The chunk is OPEN there in its present epoch, and a
+     * copy needs its origin no more.
      */
     public CompletableFuture<ChunkRow> commitChange(ChunkRow row, ReplicaSet to, Digest digest) {
         var sealed = WholeChunk.forReaders(row.id(), row.epoch(), digest);
         var change = new ChunkChange.ChangeReplicas(sealed, row.replicas(), to);
         return row.origin() == null
-                ? forced(change)
-                : forced(new ChunkChange.Open(row.id(), row.epoch()), change);
+                ? synced(change)
+                : synced(new ChunkChange.Open(row.id(), row.epoch()), change);
     }
 
     /** Fails with EAGAIN when the change came too late. */
-    private CompletableFuture<ChunkRow> forced(ChunkChange... changes) {
-        return log.submitForced(new ChunkCommand(List.of(changes)))
+    private CompletableFuture<ChunkRow> synced(ChunkChange... changes) {
+        return log.submitSynced(new ChunkCommand(List.of(changes)))
                 .thenApply(
                         rows ->
                                 rows.getLast()

@@ -33,7 +33,7 @@ public final class LeaseDriver implements LeaseEffects {
     public interface Waiter {
         /**
          * @param token for {@link LeaseDriver#logged} or {@link LeaseDriver#applied}. The waiter
-         *     must call one when the needs were CLEAR.
+         *     must call one when the needs were RECALL_OTHERS.
          * @param leases one for each need, in the same order
          */
         void granted(long token, List<LeaseState> leases);
@@ -86,11 +86,11 @@ public final class LeaseDriver implements LeaseEffects {
     private static final int NEED_BYTES = 400;
 
     /** A command that a power cut could take back. */
-    private record Unforced(long token, long position) {}
+    private record Unsynced(long token, long position) {}
 
     private final LeaseTable table;
     private final MetadataLog log;
-    private final ArrayDeque<Unforced> unforced = new ArrayDeque<>();
+    private final ArrayDeque<Unsynced> unsynced = new ArrayDeque<>();
     private final Clock clock;
     private final Port port;
     private final Neighbours neighbours;
@@ -146,7 +146,7 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
         if (pending.containsKey(token)) {
             if (isChangedByOthers(session, needs)) {
-                force();
+                sync();
             }
             for (LeaseNeed need : needs) {
                 neighbours
@@ -163,31 +163,31 @@ public final class LeaseDriver implements LeaseEffects {
 
     /**
      * The command of this request is in the log at this position. Other sessions get leases on its
-     * inodes only when it is forced (DESIGN, "Names").
+     * inodes only when it is synced (DESIGN, "Names").
      */
     public void logged(long token, long position) {
-        if (position <= log.forcedPosition()) {
+        if (position <= log.syncedPosition()) {
             applied(token);
             return;
         }
-        unforced.add(new Unforced(token, position));
+        unsynced.add(new Unsynced(token, position));
         if (!pending.isEmpty()) {
-            force();
+            sync();
         }
     }
 
-    /** Whether another session has a command on one of these inodes that may not be forced. */
+    /** Whether another session has a command on one of these inodes that may not be synced. */
     public boolean isChangedByOthers(SessionId session, Collection<LeaseNeed> needs) {
         return needs.stream().anyMatch(need -> table.isChangedByOthers(session, need.inode()));
     }
 
-    private void force() {
-        var _ = log.force(log.appliedPosition()).thenRunAsync(this::endForced, executor);
+    private void sync() {
+        var _ = log.sync(log.appliedPosition()).thenRunAsync(this::endSynced, executor);
     }
 
-    private void endForced() {
-        while (!unforced.isEmpty() && unforced.getFirst().position <= log.forcedPosition()) {
-            applied(unforced.removeFirst().token);
+    private void endSynced() {
+        while (!unsynced.isEmpty() && unsynced.getFirst().position <= log.syncedPosition()) {
+            applied(unsynced.removeFirst().token);
         }
     }
 
@@ -288,7 +288,7 @@ public final class LeaseDriver implements LeaseEffects {
             judgesFromNs = now + STOOD_STILL_NS;
         }
         tickedNs = now;
-        endForced();
+        endSynced();
         for (Map.Entry<Long, Waiter> entry : List.copyOf(pending.entrySet())) {
             if (entry.getValue().isOver(now)) {
                 pending.remove(entry.getKey());

@@ -103,7 +103,7 @@ public final class Neighbours {
      * the next ones are needed for that too.
      */
     private LeaseNeed.Kind lastUse(DirectoryWalk walk, Step lookedUp) {
-        for (LeaseNeed.Kind kind : List.of(LeaseNeed.Kind.CLEAR, LeaseNeed.Kind.WRITE)) {
+        for (LeaseNeed.Kind kind : List.of(LeaseNeed.Kind.RECALL_OTHERS, LeaseNeed.Kind.WRITE)) {
             Step change = steps.get(new DirectoryWalk(walk.session(), walk.directory(), kind));
             if (change != null && change.position() == lookedUp.position()) {
                 return kind;

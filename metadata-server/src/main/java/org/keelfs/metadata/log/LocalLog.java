@@ -32,10 +32,10 @@ public final class LocalLog implements MetadataLog {
     private static final Logger LOG = LoggerFactory.getLogger(LocalLog.class);
 
     /**
-     * Clients keep unforced changes until the log is forced. So it is forced soon, even if no
+     * Clients keep unsynced changes until the log is synced. So it is synced soon, even if no
      * caller waits.
      */
-    static final long FORCE_INTERVAL_MS = 500;
+    static final long SYNC_INTERVAL_MS = 500;
 
     private static final long QUICK_NS = 1_000_000;
 
@@ -53,10 +53,10 @@ public final class LocalLog implements MetadataLog {
     private final ReentrantLock applying = new ReentrantLock();
 
     private volatile long appliedPosition;
-    private volatile long forcedPosition;
+    private volatile long syncedPosition;
 
-    /** Duration of the last force. */
-    private volatile long forceNs;
+    /** Duration of the last sync. */
+    private volatile long syncNs;
 
     private final ReentrantLock waiting = new ReentrantLock();
     private final Condition wanted = waiting.newCondition();
@@ -77,7 +77,7 @@ public final class LocalLog implements MetadataLog {
         this.onFatal = onFatal;
         // Opening has written the log's content to synced files.
         appliedPosition = store.position();
-        forcedPosition = appliedPosition;
+        syncedPosition = appliedPosition;
         committer = threads.newThread(this::commit);
         committer.setName("metadata-log-committer");
     }
@@ -133,9 +133,9 @@ public final class LocalLog implements MetadataLog {
     }
 
     @Override
-    public CompletableFuture<Long> force(long position) {
-        if (position <= forcedPosition) {
-            return CompletableFuture.completedFuture(forcedPosition);
+    public CompletableFuture<Long> sync(long position) {
+        if (position <= syncedPosition) {
+            return CompletableFuture.completedFuture(syncedPosition);
         }
         Waiter waiter = new Waiter(position, new CompletableFuture<>());
         waiting.lock();
@@ -155,7 +155,7 @@ public final class LocalLog implements MetadataLog {
     }
 
     @Override
-    public CompletableFuture<Long> forceRead() {
+    public CompletableFuture<Long> syncRead() {
         long position;
         applying.lock(); // A reader may see a change shortly before its position is set.
         try {
@@ -163,17 +163,17 @@ public final class LocalLog implements MetadataLog {
         } finally {
             applying.unlock();
         }
-        return force(position);
+        return sync(position);
     }
 
     @Override
-    public long forcedPosition() {
-        return forcedPosition;
+    public long syncedPosition() {
+        return syncedPosition;
     }
 
     @Override
-    public boolean forcesQuickly() {
-        return forceNs < QUICK_NS;
+    public boolean syncsQuickly() {
+        return syncNs < QUICK_NS;
     }
 
     @Override
@@ -222,11 +222,11 @@ public final class LocalLog implements MetadataLog {
     private void commit() {
         try {
             while (awaitWork()) {
-                forceApplied();
+                syncApplied();
             }
-            forceApplied();
+            syncApplied();
         } catch (RuntimeException | Error e) {
-            fail(e, "forcing the log");
+            fail(e, "syncing the log");
         }
     }
 
@@ -234,7 +234,7 @@ public final class LocalLog implements MetadataLog {
     private boolean awaitWork() {
         waiting.lock();
         try {
-            long leftNs = TimeUnit.MILLISECONDS.toNanos(FORCE_INTERVAL_MS);
+            long leftNs = TimeUnit.MILLISECONDS.toNanos(SYNC_INTERVAL_MS);
             while (waiters.isEmpty() && !stopping && leftNs > 0) {
                 leftNs = wanted.awaitNanos(leftNs);
             }
@@ -247,13 +247,13 @@ public final class LocalLog implements MetadataLog {
         }
     }
 
-    private void forceApplied() {
+    private void syncApplied() {
         long applied = appliedPosition;
-        if (applied > forcedPosition) {
+        if (applied > syncedPosition) {
             long beganNs = System.nanoTime();
             store.sync();
-            forceNs = System.nanoTime() - beganNs;
-            forcedPosition = applied;
+            syncNs = System.nanoTime() - beganNs;
+            syncedPosition = applied;
         }
         List<Waiter> reached = new ArrayList<>();
         waiting.lock();
@@ -261,7 +261,7 @@ public final class LocalLog implements MetadataLog {
             List<Waiter> left = new ArrayList<>();
             for (Waiter w : waiters) {
                 // A position from before a power cut may be above all present ones. Its record is
-                // lost or forced.
+                // lost or synced.
                 boolean unknown = w.position > appliedPosition;
                 (w.position <= applied || unknown ? reached : left).add(w);
             }
@@ -309,19 +309,19 @@ public final class LocalLog implements MetadataLog {
         life.writeLock().lock();
         try {
             closed = true;
-            forceRest();
+            syncRest();
             store.close();
         } finally {
             life.writeLock().unlock();
         }
     }
 
-    /** Forces what was applied while the committer ended. */
-    private void forceRest() {
+    /** Syncs what was applied while the committer ended. */
+    private void syncRest() {
         try {
-            if (appliedPosition > forcedPosition) {
+            if (appliedPosition > syncedPosition) {
                 store.sync();
-                forcedPosition = appliedPosition;
+                syncedPosition = appliedPosition;
             }
         } catch (StoreException e) {
             fail(e, "closing");

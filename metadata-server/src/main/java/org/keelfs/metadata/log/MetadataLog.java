@@ -6,46 +6,46 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.namespace.Tables;
 
 /**
- * The log behind the namespace. Thread-safe. A power cut may lose a suffix of the unforced records,
+ * The log behind the namespace. Thread-safe. A power cut may lose a suffix of the unsynced records,
  * never a record in the middle. The end of the process alone loses no answered command.
  */
 public interface MetadataLog extends AutoCloseable {
     /**
      * Applies the command at its place in the log. The future completes on the applying thread when
-     * the log has the command, not yet forced. A refused command completes it with an FsException.
+     * the log has the command, not yet synced. A refused command completes it with an FsException.
      */
     <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command);
 
     /** As {@link #submit}, but completes only when the command survives a power cut. */
-    default <T> CompletableFuture<T> submitForced(MetadataCommand<T> command) {
+    default <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
         return submit(command)
-                .thenCompose(done -> force(done.position()).thenApply(_ -> done.result()));
+                .thenCompose(done -> sync(done.position()).thenApply(_ -> done.result()));
     }
 
     /**
-     * Completes with the forced position when everything up to this position survives a power cut.
+     * Completes with the synced position when everything up to this position survives a power cut.
      */
-    CompletableFuture<Long> force(long position);
+    CompletableFuture<Long> sync(long position);
 
     /**
      * Completes when everything that earlier reads returned survives a power cut. Wait for it
      * between such a read and an order that cannot be undone.
      */
-    CompletableFuture<Long> forceRead();
+    CompletableFuture<Long> syncRead();
 
     /** Position of the last record. The tables change only together with this position. */
     long appliedPosition();
 
-    /** Whether the last force took no longer than a round trip, about. */
-    boolean forcesQuickly();
+    /** Whether the last sync took no longer than a round trip, about. */
+    boolean syncsQuickly();
 
     /** Everything up to this position survives a power cut. */
-    long forcedPosition();
+    long syncedPosition();
 
     /** Reads one consistent state with all completed commands. Changes throw. */
     <T extends @Nullable Object> T read(Function<Tables, T> reader);
 
-    /** Forces the log and frees everything. */
+    /** Syncs the log and frees everything. */
     @Override
     void close();
 }

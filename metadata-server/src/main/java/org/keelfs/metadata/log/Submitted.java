@@ -4,6 +4,6 @@ package org.keelfs.metadata.log;
  * An applied command.
  *
  * @param result its answer
- * @param position its place in the log, for {@link MetadataLog#force}
+ * @param position its place in the log, for {@link MetadataLog#sync}
  */
 public record Submitted<T>(T result, long position) {}

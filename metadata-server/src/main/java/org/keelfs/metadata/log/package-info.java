@@ -1,4 +1,4 @@
-/** The metadata log: submit and force. */
+/** The metadata log: submit and sync. */
 @NullMarked
 package org.keelfs.metadata.log;
 

@@ -1,8 +1,8 @@
 package org.keelfs.metadata.monitor;
 
 /**
- * How far a clock of another machine is ahead of ours. A message that was late makes that clock
- * look slow, so the smaller difference of the last two messages counts. Used by one thread.
+ * How far a clock of another host is ahead of ours. A message that was late makes that clock look
+ * slow, so the smaller difference of the last two messages counts. Used by one thread.
  */
 public final class ClockDifference {
     private long lastMs;

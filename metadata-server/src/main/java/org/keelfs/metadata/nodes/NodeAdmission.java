@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /**
@@ -23,9 +23,9 @@ public final class NodeAdmission {
      * registered last. And its log ends where the server knows, or later. An older copy lacks the
      * start; a copy made after that start lacks the end of the log.
      *
-     * An incomplete store keeps its number, so that its chunks can be copied back, but it is mute:
+     * An incomplete store keeps its number, so that its chunks can be copied back, but it is non-voting:
      * it has no vote for replica sets from before the fresh epoch. The row keeps what it said of
-     * the store before. If that store comes back, it is mute only for the sets that were committed
+     * the store before. If that store comes back, it is non-voting only for the sets that were committed
      * meanwhile: the other copy has voted for no others.
      *
      * When a store has registered more recently than its row says, this server runs on an older
@@ -76,7 +76,7 @@ public final class NodeAdmission {
 
     /** The record of a store that a lost part of the log has admitted under this number. */
     public static Known former(NodeId id, RegisterNodeRequest request) {
-        NodeRow row = row(id, request, 0, Muteness.NONE, List.of(), null);
+        NodeRow row = row(id, request, 0, NonVoting.NONE, List.of(), null);
         return new Known(row.withLogEnd(0), LastStart.SILENT, 0);
     }
 
@@ -143,7 +143,7 @@ public final class NodeAdmission {
         }
         int number = Math.max(lastNumber, all.isEmpty() ? 0 : all.getLast().row.id().value()) + 1;
         return new Answer.Admitted(
-                row(new NodeId(number), request, freshEpoch, Muteness.NONE, List.of(), null));
+                row(new NodeId(number), request, freshEpoch, NonVoting.NONE, List.of(), null));
     }
 
     /** Only the newest store counts: the setting may stay in the configuration. */
@@ -170,28 +170,29 @@ public final class NodeAdmission {
                             .formatted(Endpoints.of(row.host(), row.port())),
                     true);
         }
-        Muteness mute = row.mute();
+        NonVoting nonVoting = row.nonVoting();
         var replaced = new ArrayList<>(row.replaced());
         if (!whole) {
-            mute = Muteness.since(freshEpoch);
+            nonVoting = NonVoting.since(freshEpoch);
             for (NodeRow.Replaced store : row.replaced()) {
                 if (request.getStartsList().contains(store.lastStart())
                         && !request.getLogDamaged()
                         && request.getLogEnd() >= store.logEnd()) {
-                    mute = store.mute().and(new Muteness(0, store.epoch(), freshEpoch));
+                    nonVoting = store.nonVoting().and(new NonVoting(0, store.epoch(), freshEpoch));
                     replaced.remove(store);
                 }
             }
             replaced.add(
-                    new NodeRow.Replaced(row.lastStart(), row.logEnd(), row.mute(), freshEpoch));
+                    new NodeRow.Replaced(
+                            row.lastStart(), row.logEnd(), row.nonVoting(), freshEpoch));
         }
         // The store knows more if this server runs on an older copy of its database.
-        mute = mute.and(MutenessCodec.decode(request.getMute()));
+        nonVoting = nonVoting.and(NonVotingCodec.decode(request.getNonVoting()));
         var kept =
                 List.copyOf(
                         replaced.subList(
                                 Math.max(0, replaced.size() - REPLACED_MAX), replaced.size()));
-        return new Answer.Admitted(row(row.id(), request, freshEpoch, mute, kept, row));
+        return new Answer.Admitted(row(row.id(), request, freshEpoch, nonVoting, kept, row));
     }
 
     private static boolean isWhole(NodeRow row, RegisterNodeRequest request) {
@@ -205,7 +206,7 @@ public final class NodeAdmission {
             NodeId id,
             RegisterNodeRequest request,
             long registration,
-            Muteness mute,
+            NonVoting nonVoting,
             List<NodeRow.Replaced> replaced,
             @Nullable NodeRow before) {
         return new NodeRow(
@@ -219,10 +220,10 @@ public final class NodeAdmission {
                 request.getStarts(request.getStartsCount() - 1),
                 registration,
                 request.getLogEnd(),
-                mute,
+                nonVoting,
                 replaced,
                 before != null && before.draining(),
-                request.getMachine(),
+                request.getHostname(),
                 before == null ? 0 : before.replacement(),
                 before == null ? 0 : before.maintainedUntilMs());
     }

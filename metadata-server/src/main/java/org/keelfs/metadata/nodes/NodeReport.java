@@ -17,7 +17,7 @@ import org.keelfs.wire.MessageLimits;
  * @param repairedSectors those of them that are good again
  * @param diskErrors reads that failed
  * @param diskFailing whether there were so many errors that the disk has to be replaced
- * @param syncs times to force its log
+ * @param syncs times to sync its log
  * @param certificateUntilMs end of its certificate, milliseconds since 1970; 0: unknown
  * @param unreadable some chunks with damaged sectors; null: the node has not told yet
  */

@@ -114,7 +114,7 @@ public final class NodeTable {
             return clock;
         }
 
-        /** Times to force its log, of the last half minute to a minute. */
+        /** Times to sync its log, of the last half minute to a minute. */
         public Latencies recentSyncs() {
             return syncs.read();
         }
@@ -503,7 +503,7 @@ public final class NodeTable {
     }
 
     /** All nodes, with those that get no replicas any more. */
-    public List<Candidate> places(long nowNs) {
+    public List<Candidate> allNodes(long nowNs) {
         return nodes.values().stream().map(node -> candidate(node, nowNs)).toList();
     }
 
@@ -511,7 +511,7 @@ public final class NodeTable {
         return new Candidate(
                 node.row.id(),
                 node.row.rack(),
-                node.row.machine(),
+                node.row.hostname(),
                 node.registered ? node.report.freeBytes() : Long.MAX_VALUE >>> 1,
                 node.report.totalBytes(),
                 (long) node.load,

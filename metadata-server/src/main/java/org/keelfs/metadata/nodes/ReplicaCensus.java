@@ -35,12 +35,12 @@ public final class ReplicaCensus {
      * The nodes that have the replicas of some chunks.
      *
      * @param whole nodes that did not lose their replica
-     * @param mute the other nodes. Their replicas may be all that is left
+     * @param nonVoting the other nodes. Their replicas may be all that is left
      * @param size of the replica set
      */
-    private record WholeReplicas(List<NodeId> whole, List<NodeId> mute, int size) {
+    private record WholeReplicas(List<NodeId> whole, List<NodeId> nonVoting, int size) {
         boolean has(NodeId node) {
-            return whole.contains(node) || mute.contains(node);
+            return whole.contains(node) || nonVoting.contains(node);
         }
 
         int left(Predicate<NodeId> usable) {
@@ -61,14 +61,14 @@ public final class ReplicaCensus {
      * Chunks whose replicas are closer together than they have to be.
      *
      * @param racks chunks with two replicas in one rack, although there are enough racks
-     * @param machines of the others, chunks with two replicas on one machine, although there are
-     *     enough machines
+     * @param hosts of the others, chunks with two replicas on one host, although there are enough
+     *     hosts
      */
-    public record Crowded(long racks, long machines) {
+    public record Crowded(long racks, long hosts) {
         private Crowded with(int urgency) {
             return new Crowded(
                     racks + (urgency == MoveChooser.RACK ? 1 : 0),
-                    machines + (urgency == MoveChooser.MACHINE ? 1 : 0));
+                    hosts + (urgency == MoveChooser.HOST ? 1 : 0));
         }
     }
 
@@ -119,7 +119,7 @@ public final class ReplicaCensus {
         }
         List<ChunkRow> rows = log.read(tables -> tables.chunksAfter(last.value(), STEP_ROWS));
         var chooser =
-                new MoveChooser(nodes.places(nowNs), nodes.candidates(nowNs), Set.of(), Map.of());
+                new MoveChooser(nodes.allNodes(nowNs), nodes.candidates(nowNs), Set.of(), Map.of());
         for (ChunkRow row : rows) {
             counting.merge(wholeReplicasOf(row), 1L, Long::sum);
             crowding = crowding.with(chooser.urgency(row.replicas()));
@@ -142,14 +142,14 @@ public final class ReplicaCensus {
 
     private WholeReplicas wholeReplicasOf(ChunkRow row) {
         List<NodeId> whole = new ArrayList<>(row.replicas().size());
-        List<NodeId> mute = new ArrayList<>(0);
+        List<NodeId> nonVoting = new ArrayList<>(0);
         for (NodeId id : row.replicas().nodes()) {
             NodeTable.Node node = nodes.node(id);
             if (node != null) {
-                (node.row().mute().covers(row.membersSince()) ? mute : whole).add(id);
+                (node.row().nonVoting().covers(row.membersSince()) ? nonVoting : whole).add(id);
             }
         }
-        return new WholeReplicas(whole, mute, row.replicas().size());
+        return new WholeReplicas(whole, nonVoting, row.replicas().size());
     }
 
     /** Runs the action when all present chunks have been counted. */
@@ -185,10 +185,10 @@ public final class ReplicaCensus {
         return chunks;
     }
 
-    /** Chunks that have no majority, because too many of their replicas are mute. */
-    public long muteChunks() {
+    /** Chunks that have no majority, because too many of their replicas are non-voting. */
+    public long nonVotingChunks() {
         return counted.entrySet().stream()
-                .filter(each -> 2 * each.getKey().mute.size() >= each.getKey().size)
+                .filter(each -> 2 * each.getKey().nonVoting.size() >= each.getKey().size)
                 .mapToLong(Map.Entry::getValue)
                 .sum();
     }

@@ -8,7 +8,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Tables;
 
@@ -36,8 +36,8 @@ public record UnreportedWrites(MetadataLog log, Clock clock, LeaseTable leases, 
     private static List<ChunkRow> chunksOf(Tables tables, List<InodeId> files) {
         List<ChunkRow> rows = new ArrayList<>();
         for (int i = 0; i < files.size() && rows.size() < LIMIT; i++) {
-            for (ChunkPlace place : tables.placesFrom(files.get(i), 0, LIMIT)) {
-                ChunkRow row = tables.chunk(place.chunk());
+            for (ChunkMapEntry position : tables.chunkMapFrom(files.get(i), 0, LIMIT)) {
+                ChunkRow row = tables.chunk(position.chunk());
                 if (row != null) {
                     rows.add(row);
                 }

@@ -7,7 +7,7 @@ import org.keelfs.model.NodeId;
  *
  * @param node its number
  * @param rack its failure domain
- * @param machine what fails together with the node inside of its rack; empty: a machine of its own
+ * @param hostname what fails together with the node inside of its rack; empty: a host of its own
  * @param freeBytes free space without what is on its way to the node
  * @param totalBytes size of its disk; 0: not known
  * @param load replicas placed there lately; a less busy node is chosen more often
@@ -16,7 +16,7 @@ import org.keelfs.model.NodeId;
 public record Candidate(
         NodeId node,
         String rack,
-        String machine,
+        String hostname,
         long freeBytes,
         long totalBytes,
         long load,

@@ -19,13 +19,13 @@ public final class MoveChooser {
     /* The urgency of a chunk is a number, and smaller is first:
      * 0, 1, 2 ...: a replica is on a node that leaves; the number of living replicas
      * RACK:        two replicas share a rack although there are enough racks
-     * MACHINE:     the same of a machine
+     * HOST:     the same of a host
      * FILL:        a replica is on a disk that is fuller than another one
      * NONE:        nothing has to move */
     public static final int RACK = 100;
 
     /** See {@link #RACK}. */
-    public static final int MACHINE = 101;
+    public static final int HOST = 101;
 
     /** See {@link #RACK}. */
     public static final int FILL = 102;
@@ -103,8 +103,8 @@ public final class MoveChooser {
         if (spread.racks() < Math.min(members.size(), available.racks())) {
             return RACK;
         }
-        if (spread.machines() < Math.min(members.size(), available.machines())) {
-            return MACHINE;
+        if (spread.hosts() < Math.min(members.size(), available.hosts())) {
+            return HOST;
         }
         return toEmptierDisk(members) == null ? NONE : FILL;
     }

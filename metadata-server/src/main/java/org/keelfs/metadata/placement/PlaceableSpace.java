@@ -38,7 +38,7 @@ public final class PlaceableSpace {
         List<Candidate> all = List.copyOf(space.room.keySet());
         List<Candidate> first = all.stream().filter(c -> !lastChoices.contains(c.node())).toList();
         double bytes = space.fill(first, Candidate::rack, replicas);
-        bytes += space.fill(first, Spread::machineOf, replicas);
+        bytes += space.fill(first, Spread::hostOf, replicas);
         bytes += space.fill(first, Candidate::node, replicas);
         // A dead node stands in for a minority of the replicas, and stores nothing.
         for (int live = replicas; live >= Math.max(majority, replicas - dead); live--) {

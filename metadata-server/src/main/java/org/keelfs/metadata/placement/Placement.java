@@ -15,7 +15,7 @@ public final class Placement {
     private Placement() {}
 
     /**
-     * Spreads replicas over racks first, and then over machines. Among equals a node's chance grows
+     * Spreads replicas over racks first, and then over hosts. Among equals a node's chance grows
      * with its free space and shrinks with its load (weighted random sampling with keys u^(1/w),
      * Efraimidis and Spirakis). Dead nodes are used only if there are too few live ones, and only
      * as a minority: a new chunk without a live majority could not be written.
@@ -59,7 +59,7 @@ public final class Placement {
 
     /**
      * Chooses a node for one more replica of a chunk: in the rack that has the fewest of its
-     * replicas, there on the machine that has the fewest, and then by free space and load.
+     * replicas, there on the host that has the fewest, and then by free space and load.
      *
      * @param staying nodes that have the other replicas
      * @return null when no other living node has room
@@ -78,12 +78,12 @@ public final class Placement {
     }
 
     private static Comparator<Candidate> leastUsed(Spread spread) {
-        return Comparator.comparingInt(spread::inRackOf).thenComparingInt(spread::onMachineOf);
+        return Comparator.comparingInt(spread::inRackOf).thenComparingInt(spread::onHostOf);
     }
 
     /**
      * Takes one node after another, always from the least used rack, and there from the least used
-     * machine. The last choices come after the other live nodes, and dead nodes after these.
+     * host. The last choices come after the other live nodes, and dead nodes after these.
      */
     private static List<NodeId> spread(
             List<Candidate> order, Set<NodeId> lastChoices, int replicas) {

@@ -4,12 +4,12 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 
-/** Counts the replicas of a chunk in each rack and on each machine. Racks count first. */
+/** Counts the replicas of a chunk in each rack and on each host. Racks count first. */
 public final class Spread {
     private final Map<String, Integer> racks = new HashMap<>();
 
-    /** By name. A machine without a name has one node, and its number is the key. */
-    private final Map<Object, Integer> machines = new HashMap<>();
+    /** By name. A host without a name has one node, and its number is the key. */
+    private final Map<Object, Integer> hosts = new HashMap<>();
 
     /** Of replicas on these nodes. */
     public Spread(Collection<Candidate> nodes) {
@@ -18,11 +18,11 @@ public final class Spread {
 
     void add(Candidate node) {
         racks.merge(node.rack(), 1, Integer::sum);
-        machines.merge(machineOf(node), 1, Integer::sum);
+        hosts.merge(hostOf(node), 1, Integer::sum);
     }
 
-    static Object machineOf(Candidate node) {
-        return node.machine().isEmpty() ? node.node() : node.machine();
+    static Object hostOf(Candidate node) {
+        return node.hostname().isEmpty() ? node.node() : node.hostname();
     }
 
     /** Replicas in the rack of this node. */
@@ -30,9 +30,9 @@ public final class Spread {
         return racks.getOrDefault(node.rack(), 0);
     }
 
-    /** Replicas on the machine of this node. */
-    int onMachineOf(Candidate node) {
-        return machines.getOrDefault(machineOf(node), 0);
+    /** Replicas on the host of this node. */
+    int onHostOf(Candidate node) {
+        return hosts.getOrDefault(hostOf(node), 0);
     }
 
     /** Number of different racks. */
@@ -40,14 +40,13 @@ public final class Spread {
         return racks.size();
     }
 
-    /** Number of different machines. */
-    public int machines() {
-        return machines.size();
+    /** Number of different hosts. */
+    public int hosts() {
+        return hosts.size();
     }
 
-    /** Whether these replicas use more racks than the others, or as many and more machines. */
+    /** Whether these replicas use more racks than the others, or as many and more hosts. */
     public boolean isWiderThan(Spread other) {
-        return racks() > other.racks()
-                || (racks() == other.racks() && machines() > other.machines());
+        return racks() > other.racks() || (racks() == other.racks() && hosts() > other.hosts());
     }
 }

@@ -66,7 +66,7 @@ public final class LogMarks {
     /**
      * @param heartbeatNs time between two heartbeats of a node
      * @param endSessions evicts all sessions
-     * @param onRevoked puts the revocations of the tables into force
+     * @param onRevoked puts the revocations of the tables into effect
      */
     public LogMarks(
             MetadataLog log,
@@ -124,7 +124,7 @@ public final class LogMarks {
     /** A mark for this store. Completes when the log is durable up to here. */
     public CompletableFuture<LogMark> markFor(NodeRow store) {
         if (log.appliedPosition() != markedAt) {
-            last = log.submitForced(new MarkCommand(start, log.appliedPosition()));
+            last = log.submitSynced(new MarkCommand(start, log.appliedPosition()));
             markedAt = log.appliedPosition();
         }
         var identity = ByteString.copyFrom(store.storeIdentity());
@@ -201,7 +201,7 @@ public final class LogMarks {
                 "This server runs on an older copy of its database: '{}' knows a later state. All"
                         + " sessions end, and nothing is deleted or moved until `keelfs fsck --repair`",
                 witness);
-        // First, so that a forced jump implies it. The mounts have cached what is lost.
+        // First, so that a synced jump implies it. The mounts have cached what is lost.
         endSessions.run();
         apply(new JumpCommand(mark));
         epochs.skipRange();
@@ -239,7 +239,7 @@ public final class LogMarks {
         if (lost.isEmpty()) {
             return false;
         }
-        LOG.warn("{} revocations that the database had lost are in force again", lost.size());
+        LOG.warn("{} revocations that the database had lost are in effect again", lost.size());
         return log.submit(new RestoreStep.Revoke(lost)).join().result();
     }
 

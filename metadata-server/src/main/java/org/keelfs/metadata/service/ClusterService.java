@@ -77,7 +77,7 @@ public final class ClusterService {
         this.blockers = blockers;
         this.sessions = sessions;
         this.configuredRate = configuredRate;
-        healer.setRate(log.read(tables -> SetHealingCommand.inForce(tables, configuredRate)));
+        healer.setRate(log.read(tables -> SetHealingCommand.inEffect(tables, configuredRate)));
     }
 
     /** Decodes a call on the connection's event loop. The returned task runs on the executor. */
@@ -184,7 +184,7 @@ public final class ClusterService {
                         volume.getRootGid(),
                         clock.wallNs());
         var _ =
-                log.submitForced(command)
+                log.submitSynced(command)
                         .whenCompleteAsync(
                                 (row, failure) -> {
                                     if (failure == null) {
@@ -203,7 +203,7 @@ public final class ClusterService {
     private void heal(RpcRequest rpc, HealRequest request) {
         CallAnswers.send(
                 rpc,
-                log.submitForced(SetHealingCommand.of(request, configuredRate))
+                log.submitSynced(SetHealingCommand.of(request, configuredRate))
                         .thenApplyAsync(
                                 rate -> {
                                     LOG.info("Healing copies at most {} bytes/s", rate);

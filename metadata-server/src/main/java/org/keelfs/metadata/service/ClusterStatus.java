@@ -74,7 +74,7 @@ public final class ClusterStatus {
                 StatusReply.newBuilder()
                         .setSessions(leases.sessionCount())
                         .setLeases(leases.leaseCount())
-                        .setForcedPosition(log.forcedPosition())
+                        .setSyncedPosition(log.syncedPosition())
                         .setMetadataTotalBytes(disk.totalBytes())
                         .setMetadataFreeBytes(disk.freeBytes())
                         .setHealingChunks(healer.movingChunks())
@@ -84,7 +84,7 @@ public final class ClusterStatus {
                         .setHealingMs(healer.progress().ms(clock.nanoTime()))
                         .setHealingPaused(healer.bytesPerSecond() == 0)
                         .setHealingBytesPerSecond(healer.bytesPerSecond())
-                        .setMuteChunks(census.muteChunks())
+                        .setNonVotingChunks(census.nonVotingChunks())
                         .setLostSectors(healer.lostRanges().sectorCount())
                         .setCounted(census.isComplete());
         var shortOfReplicas = census.shortOfReplicas();
@@ -112,7 +112,7 @@ public final class ClusterStatus {
                                         .setChunks(chunks)));
         Set<NodeId> leaving = healer.leaving();
         reply.setSharedRackChunks(census.crowded().racks())
-                .setSharedMachineChunks(census.crowded().machines());
+                .setSharedHostChunks(census.crowded().hosts());
         nodes.all().stream()
                 .filter(node -> !node.row().gone())
                 .map(node -> node(node, now, leaving))
@@ -214,7 +214,7 @@ public final class ClusterStatus {
                 .setHost(row.host())
                 .setPort(row.port())
                 .setRack(row.rack())
-                .setMachine(row.machine())
+                .setHostname(row.hostname())
                 .setAlive(alive)
                 .setTotalBytes(report.totalBytes())
                 .setFreeBytes(report.freeBytes())

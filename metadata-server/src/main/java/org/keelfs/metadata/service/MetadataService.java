@@ -22,8 +22,6 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
-import org.keelfs.wire.proto.MetadataProto.ForceReply;
-import org.keelfs.wire.proto.MetadataProto.ForceRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
@@ -37,6 +35,8 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 
 /**
  * Takes all calls. They run one after another on the service's executor, which owns all state in
@@ -146,9 +146,9 @@ public final class MetadataService implements RpcHandler {
                 var request = rpc.decode(SubmitRequest.parser());
                 yield () -> submit(rpc, session(rpc, request.getSession()), request);
             }
-            case FORCE -> {
-                var request = rpc.decode(ForceRequest.parser());
-                yield () -> force(rpc, request);
+            case SYNC -> {
+                var request = rpc.decode(SyncRequest.parser());
+                yield () -> sync(rpc, request);
             }
             case LOOKUP -> {
                 var request = rpc.decode(LookupRequest.parser());
@@ -252,19 +252,19 @@ public final class MetadataService implements RpcHandler {
         submits.submit(rpc, session, request);
     }
 
-    private void force(RpcRequest rpc, ForceRequest request) {
+    private void sync(RpcRequest rpc, SyncRequest request) {
         if (request.getServerIncarnation() != incarnation) {
             rpc.fail(
                     RpcStatus.BUSY,
-                    "the metadata server has restarted: send what was not forced again first");
+                    "the metadata server has restarted: send what was not synced again first");
             return;
         }
         CallAnswers.send(
                 rpc,
-                log.force(request.getPosition())
+                log.sync(request.getPosition())
                         .thenApply(
-                                forced ->
-                                        ForceReply.newBuilder().setForcedPosition(forced).build()));
+                                synced ->
+                                        SyncReply.newBuilder().setSyncedPosition(synced).build()));
     }
 
     /** A file that a mount has just made may have no row yet. */

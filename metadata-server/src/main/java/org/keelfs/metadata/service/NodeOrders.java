@@ -140,7 +140,7 @@ public final class NodeOrders {
 
     private CompletableFuture<NodeRow> record(NodeRow row) {
         nodes.update(row);
-        return log.submitForced(new PutNodeCommand(row));
+        return log.submitSynced(new PutNodeCommand(row));
     }
 
     private long heldBy(NodeRow row) {

@@ -32,7 +32,7 @@ import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.wire.MutenessCodec;
+import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
@@ -156,7 +156,8 @@ public final class NodeService {
     /** The table changes first: the next registration depends on it. */
     private void admit(RpcRequest rpc, RegisterNodeRequest request, NodeRow row) {
         var before = nodes.node(row.id());
-        boolean lost = before != null && row.mute().before() != before.row().mute().before();
+        boolean lost =
+                before != null && row.nonVoting().before() != before.row().nonVoting().before();
         nodes.onRegistered(row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
         watch(row.id(), rpc.peer());
         CallAnswers.send(
@@ -179,7 +180,7 @@ public final class NodeService {
     }
 
     private CompletableFuture<NodeRow> record(NodeRow row) {
-        return log.submitForced(new PutNodeCommand(row));
+        return log.submitSynced(new PutNodeCommand(row));
     }
 
     private static void log(NodeRow row, boolean lost) {
@@ -191,19 +192,19 @@ public final class NodeService {
                     row.name());
         }
         LOG.info(
-                "Storage node {} ('{}') is at {}, rack {}, machine {}",
+                "Storage node {} ('{}') is at {}, rack {}, host {}",
                 row.id(),
                 row.name(),
                 Endpoints.of(row.host(), row.port()),
                 row.rack(),
-                row.machine());
+                row.hostname());
     }
 
     private RegisterNodeReply admission(NodeRow row) {
         long now = issuer.serverTimeMs();
         return RegisterNodeReply.newBuilder()
                 .setNode(row.id().value())
-                .setMute(MutenessCodec.encode(row.mute()))
+                .setNonVoting(NonVotingCodec.encode(row.nonVoting()))
                 .setRegistration(row.registration())
                 .addAllKeys(keys.keysFor(row.id(), now))
                 .setServerTimeMs(now)
@@ -238,7 +239,7 @@ public final class NodeService {
         if (nodes.onHeartbeat(known, report, clock.nanoTime()) && !row.draining()) {
             drainBadDisk(row, report.diskErrors());
         }
-        unreadable.forEach(chunk -> healer.restore(id, chunk));
+        unreadable.forEach(chunk -> healer.repairSectors(id, chunk));
         watch(id, rpc.peer());
         if (request.getLogEnd() > row.logEnd()) {
             var longer = known.row().withLogEnd(request.getLogEnd());

@@ -142,7 +142,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         boolean dead = replaced.remove(id);
         anyEvicted |= !dead;
         var _ =
-                log.submitForced(new EndSessionCommand(id, !dead))
+                log.submitSynced(new EndSessionCommand(id, !dead))
                         .whenCompleteAsync(
                                 (_, failure) -> {
                                     if (failure != null) {

@@ -167,7 +167,7 @@ public final class SessionService {
     private static void refuseCopy(RpcRequest rpc, Session living) {
         RpcPeer peer = living.peer();
         String message =
-                "session %s%s has the same mount identity and is alive: one machine or state directory is a copy of the other"
+                "session %s%s has the same mount identity and is alive: one host or state directory is a copy of the other"
                         .formatted(living.id(), peer == null ? "" : " at " + peer.address());
         LOG.warn("The mount at {} gets another identity: {}", rpc.peer().address(), message);
         rpc.reply(
@@ -220,7 +220,7 @@ public final class SessionService {
                         request.getVolume(),
                         request.getMountId().toByteArray(),
                         subject.toByteArray());
-        return log.submitForced(command)
+        return log.submitSynced(command)
                 .whenCompleteAsync(
                         (_, failure) -> {
                             if (failure != null) {
@@ -287,7 +287,7 @@ public final class SessionService {
         rpc.reply(
                 RenewReply.newBuilder()
                         .setServerTimeMs(issuer.serverTimeMs())
-                        .setForcedPosition(log.forcedPosition())
+                        .setSyncedPosition(log.syncedPosition())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
                         .build());

@@ -165,7 +165,7 @@ public final class SubmitService {
     /**
      * Lets other sessions have the inodes of the batch.
      *
-     * @param position that the log has to force before; 0: none
+     * @param position that the log has to sync before; 0: none
      */
     private void release(Batch batch, long position) {
         long token = batch.token;
@@ -290,7 +290,7 @@ public final class SubmitService {
 
     private void fence(Batch batch, List<ChunkChange> exposed) {
         var _ =
-                log.submitForced(new ChunkCommand(exposed))
+                log.submitSynced(new ChunkCommand(exposed))
                         .thenComposeAsync(fencer::fence, executor)
                         .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
                         .whenCompleteAsync(
@@ -313,7 +313,7 @@ public final class SubmitService {
 
     /** Step 3: write one log record. */
     private void apply(Batch batch) {
-        boolean force =
+        boolean sync =
                 cutsChunk(batch)
                         || onlyPins(batch)
                         || leases.isChangedByOthers(batch.session.id(), batch.needs);
@@ -327,7 +327,7 @@ public final class SubmitService {
         var _ =
                 command.submitTo(log)
                         .thenComposeAsync(
-                                done -> forced(batch, done, force || lastInode != lastInode()),
+                                done -> synced(batch, done, sync || lastInode != lastInode()),
                                 executor)
                         .whenCompleteAsync(
                                 (done, failure) ->
@@ -349,7 +349,8 @@ public final class SubmitService {
             fail(batch, failure);
         }
         // Nothing depends on access times, so they keep no reader waiting.
-        boolean seen = batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.CLEAR);
+        boolean seen =
+                batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS);
         // The first commands of a batch that failed may be in the log.
         long position = failure == null ? done.position() : log.appliedPosition();
         release(batch, seen ? position : 0);
@@ -399,15 +400,15 @@ public final class SubmitService {
      * other files. Behind a command of another session, a power cut could change the order of the
      * two.
      *
-     * <p>For an fsync(2) the force begins at once. The answer waits only for a quick disk: the
+     * <p>For an fsync(2) the sync begins at once. The answer waits only for a quick disk: the
      * mount's next commands and lookups wait for this answer.
      */
-    private CompletableFuture<Submitted<List<CommandResult>>> forced(
+    private CompletableFuture<Submitted<List<CommandResult>>> synced(
             Batch batch, Submitted<List<CommandResult>> done, boolean needed) {
-        if (needed || batch.request.getForce()) {
-            var force = log.force(done.position());
-            if (needed || log.forcesQuickly()) {
-                return force.thenApply(_ -> done);
+        if (needed || batch.request.getSync()) {
+            var sync = log.sync(done.position());
+            if (needed || log.syncsQuickly()) {
+                return sync.thenApply(_ -> done);
             }
         }
         return CompletableFuture.completedFuture(done);
@@ -427,7 +428,7 @@ public final class SubmitService {
         var reply =
                 SubmitReply.newBuilder()
                         .setPosition(done.position())
-                        .setForcedPosition(log.forcedPosition());
+                        .setSyncedPosition(log.syncedPosition());
         boolean numbered = false;
         for (int i = 0; i < done.result().size(); i++) {
             CommandResult result = done.result().get(i);

@@ -50,7 +50,7 @@ public final class RocksStore implements AutoCloseable {
      *
      * Why damage is not taken for a torn record (decision 0066): recovery stops at both. So every
      * record stores the number of records so far, in the default family, and a file beside the log
-     * has the number of forced records. With fewer records than that, the store refuses to open.
+     * has the number of synced records. With fewer records than that, the store refuses to open.
      * This is checked before anything is opened for writing, because that would delete the log.
      */
 
@@ -91,7 +91,7 @@ public final class RocksStore implements AutoCloseable {
     private final WriteOptions unsynced;
     private final KeySpace committed;
     private final Tables tables;
-    private final ForcedRecords forced;
+    private final SyncedRecords synced;
 
     /** Number of records in the log. Written by the thread that changes the tables. */
     private volatile long records;
@@ -128,9 +128,9 @@ public final class RocksStore implements AutoCloseable {
         }
         try {
             records = records(db);
-            forced = new ForcedRecords(directory);
+            synced = new SyncedRecords(directory);
             // Opening has written the log's content to synced files.
-            forced.onForced(records);
+            synced.onSynced(records);
         } catch (RocksDBException | IOException e) {
             closeAll();
             throw new StoreException("cannot open the metadata store in " + directory, e);
@@ -150,11 +150,11 @@ public final class RocksStore implements AutoCloseable {
         return new RocksStore(directory, budget);
     }
 
-    /** Refuses a log that ends before its forced end. Changes nothing. */
+    /** Refuses a log that ends before its synced end. Changes nothing. */
     private static void checkHistory(Path directory) throws RocksDBException {
         long before;
         try {
-            before = ForcedRecords.in(directory);
+            before = SyncedRecords.in(directory);
         } catch (IOException e) {
             throw new StoreException("cannot open the metadata store in " + directory, e);
         }
@@ -180,7 +180,7 @@ public final class RocksStore implements AutoCloseable {
                         damaged(
                                 directory,
                                 before
-                                        + " records were forced to disk, but only "
+                                        + " records were synced to disk, but only "
                                         + left
                                         + " are left"));
             }
@@ -323,12 +323,12 @@ public final class RocksStore implements AutoCloseable {
         return db.getLatestSequenceNumber();
     }
 
-    /** Forces everything that was written before this call. */
+    /** Syncs everything that was written before this call. */
     public void sync() {
         long written = records;
         try {
             db.syncWal();
-            forced.onForced(written);
+            synced.onSynced(written);
         } catch (RocksDBException | IOException e) {
             throw new StoreException("cannot sync the metadata log", e);
         }
@@ -337,7 +337,7 @@ public final class RocksStore implements AutoCloseable {
     @Override
     public void close() {
         try {
-            forced.close();
+            synced.close();
         } catch (IOException e) {
             throw new StoreException("cannot close the metadata store", e);
         } finally {

@@ -9,7 +9,7 @@ import java.nio.file.StandardOpenOption;
 
 /**
  * The format number of the metadata store, as text in a small file beside the database. The file is
- * forced before the database is created, and is checked before the database is opened.
+ * synced before the database is created, and is checked before the database is opened.
  */
 final class StoreFormat {
     /** Raise this number with every change of a table, a key, a row or a recorded answer. */
@@ -55,11 +55,11 @@ final class StoreFormat {
             return;
         }
         Files.createDirectories(directory);
-        force(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
-        force(directory);
+        sync(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
+        sync(directory);
     }
 
-    private static void force(Path path) throws IOException {
+    private static void sync(Path path) throws IOException {
         try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }

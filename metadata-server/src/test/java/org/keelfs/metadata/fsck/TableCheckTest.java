@@ -225,7 +225,7 @@ final class TableCheckTest {
         InodeId holder = entry(InodeId.ROOT, "lost+found");
         assertEquals(file, entry(holder, Long.toString(file.value())));
         assertEquals(1, row(file).attributes().linkCount());
-        assertEquals(2, tables.placesFrom(file, 0, 9).size());
+        assertEquals(2, tables.chunkMapFrom(file, 0, 9).size());
     }
 
     private InodeId entry(InodeId directory, String name) {
@@ -298,7 +298,7 @@ final class TableCheckTest {
         }
     }
 
-    /** A writer gets a copy of the frozen chunk at this place. */
+    /** A writer gets a copy of the frozen chunk at this position. */
     private void copyOf(InodeId inode, long index) {
         ChunkId frozen = tables.chunkAt(inode, index);
         if (frozen != null) {
@@ -308,7 +308,7 @@ final class TableCheckTest {
         }
     }
 
-    /** The copy at this place is sealed. */
+    /** The copy at this position is sealed. */
     private void open(InodeId inode, long index) {
         ChunkId id = tables.chunkAt(inode, index);
         ChunkRow row = id == null ? null : tables.chunk(id);
@@ -318,14 +318,14 @@ final class TableCheckTest {
     }
 
     @Test
-    void aPlaceWithoutItsChunkIsFound() {
+    void aPositionWithoutItsChunkIsFound() {
         tables.deleteChunk(chunk(1));
         tables.addTo(Counter.LIVE_CHUNKS, -1);
         assertNull(found(Kind.MISSING_CHUNK, "v:/dir/file").repair());
     }
 
     @Test
-    void aChunkWithoutAPlaceIsFound() {
+    void aChunkWithoutAPositionIsFound() {
         tables.deleteChunkAt(file, 1);
         assertNull(found(Kind.UNUSED_CHUNK, "v:/dir/file").repair());
     }

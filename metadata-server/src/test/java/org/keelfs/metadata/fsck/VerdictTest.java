@@ -139,17 +139,17 @@ final class VerdictTest {
         assertTrue(REPAIR.isPossible(bad(Kind.DIVERGING, has(9, 5), has(9, 4), is(State.SILENT))));
     }
 
-    private static Replica mute(long sealed, long version) {
-        return new Replica(new NodeId(0), State.MUTE, sealed, new Digest(version, 0));
+    private static Replica nonVoting(long sealed, long version) {
+        return new Replica(new NodeId(0), State.NON_VOTING, sealed, new Digest(version, 0));
     }
 
     @Test
-    void aMuteReplicaWithTheDigestOfTheRowVotesAgain() {
+    void aNonVotingReplicaWithTheDigestOfTheRowVotesAgain() {
         Verdict verdict =
                 look(
                         row -> row.handedOver(new Digest(4, 0)).withEpoch(12).withLastWriter(0),
-                        mute(9, 3),
-                        mute(9, 4),
+                        nonVoting(9, 3),
+                        nonVoting(9, 4),
                         is(State.SILENT));
         assertNotNull(verdict);
         assertTrue(REPAIR.isPossible(verdict));
@@ -158,14 +158,17 @@ final class VerdictTest {
     }
 
     @Test
-    void otherMuteReplicasAreTakenOnlyOnRequest() {
-        Verdict verdict = bad(Kind.UNUSABLE, mute(8, 3), mute(9, 4), mute(9, 5));
+    void otherNonVotingReplicasAreTakenOnlyOnRequest() {
+        Verdict verdict = bad(Kind.UNUSABLE, nonVoting(8, 3), nonVoting(9, 4), nonVoting(9, 5));
         assertFalse(REPAIR.isPossible(verdict));
         assertTrue(FROM_ONE.isPossible(verdict));
         assertEquals(nodes(2, 3), plan(verdict, 1, 2, 3).voters());
         assertFalse(
-                FROM_ONE.isPossible(bad(Kind.UNUSABLE, mute(9, 4), mute(9, 4), is(State.SILENT))));
-        assertFalse(FROM_ONE.isPossible(bad(Kind.LOST, mute(0, 0), mute(0, 0), mute(0, 0))));
+                FROM_ONE.isPossible(
+                        bad(Kind.UNUSABLE, nonVoting(9, 4), nonVoting(9, 4), is(State.SILENT))));
+        assertFalse(
+                FROM_ONE.isPossible(
+                        bad(Kind.LOST, nonVoting(0, 0), nonVoting(0, 0), nonVoting(0, 0))));
     }
 
     @Test

@@ -34,7 +34,7 @@ import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 
-/** Machines that join over real connections. */
+/** Hosts that join over real connections. */
 final class JoinPortTest {
     private static final int TIMEOUT_MS = 10_000;
     private static final int METADATA_PORT = 7440;
@@ -106,7 +106,7 @@ final class JoinPortTest {
     }
 
     private JoinReply send(OneTimeSecret secret, JoinRequest.Builder request) throws IOException {
-        request.setProof(ByteString.copyFrom(secret.proof())).setMachine("a");
+        request.setProof(ByteString.copyFrom(secret.proof())).setHostname("a");
         String fingerprint = PeerIdentity.fingerprintOf(authority.certificate());
         var token = new JoinToken("127.0.0.1", number, fingerprint, secret);
         try (var connection = JoinConnection.connect(token, TIMEOUT_MS)) {
@@ -172,7 +172,7 @@ final class JoinPortTest {
     }
 
     @Test
-    void aMachineThatWasRefusedMayTryAgain() throws IOException {
+    void aHostThatWasRefusedMayTryAgain() throws IOException {
         OneTimeSecret secret = invited(true);
         assertTrue(join(secret, 1).getRefused().contains("clients only"));
         assertEquals("", join(secret, 0).getRefused());
@@ -191,7 +191,7 @@ final class JoinPortTest {
     }
 
     @Test
-    void aMachineTrustsOnlyTheClusterOfItsToken() {
+    void aHostTrustsOnlyTheClusterOfItsToken() {
         var token = new JoinToken("127.0.0.1", number, "00".repeat(32), OneTimeSecret.random());
         IOException refused =
                 assertThrows(IOException.class, () -> JoinConnection.connect(token, TIMEOUT_MS));

@@ -86,7 +86,7 @@ class LayoutsTest {
         private boolean isLate;
 
         /** The disk has records up to here. */
-        private long forcedMax = Long.MAX_VALUE;
+        private long syncedMax = Long.MAX_VALUE;
 
         private final CompletableFuture<Long> later = new CompletableFuture<>();
 
@@ -100,8 +100,8 @@ class LayoutsTest {
         }
 
         @Override
-        public boolean forcesQuickly() {
-            return log.forcesQuickly();
+        public boolean syncsQuickly() {
+            return log.syncsQuickly();
         }
 
         void tellNext() {
@@ -121,20 +121,20 @@ class LayoutsTest {
         }
 
         @Override
-        public CompletableFuture<Long> force(long position) {
-            return position > forcedMax
+        public CompletableFuture<Long> sync(long position) {
+            return position > syncedMax
                     ? later
-                    : CompletableFuture.completedFuture(log.force(position).join());
+                    : CompletableFuture.completedFuture(log.sync(position).join());
         }
 
         @Override
-        public CompletableFuture<Long> forceRead() {
-            return log.forceRead();
+        public CompletableFuture<Long> syncRead() {
+            return log.syncRead();
         }
 
         @Override
-        public long forcedPosition() {
-            return Math.min(log.forcedPosition(), forcedMax);
+        public long syncedPosition() {
+            return Math.min(log.syncedPosition(), syncedMax);
         }
 
         @Override
@@ -172,7 +172,7 @@ class LayoutsTest {
         }
     }
 
-    private record AddPlace(InodeId inode, long index, ChunkId chunk)
+    private record AddPosition(InodeId inode, long index, ChunkId chunk)
             implements MetadataCommand<Boolean> {
         @Override
         public Boolean apply(Tables tables) {
@@ -337,10 +337,10 @@ class LayoutsTest {
 
     /** The chunk is in two files. A reader of the second one would end the epoch of the change. */
     @Test
-    void whileItsNodesChangeAChunkWaitsAtAllItsPlaces() {
+    void whileItsNodesChangeAChunkWaitsAtAllItsPositions() {
         log.isLate = false;
         ChunkRow row = log.read(tables -> tables.chunk(CHUNK));
-        assertTrue(local.submit(new AddPlace(file, 1, CHUNK)).join().result());
+        assertTrue(local.submit(new AddPosition(file, 1, CHUNK)).join().result());
         assertTrue(layouts.beginChange(row));
         assertNotNull(leases.tryGrant(A, file, LeaseMode.READ));
         var want = LayoutWant.newBuilder().setInode(file.value()).setChunkIndex(1);
@@ -377,7 +377,7 @@ class LayoutsTest {
         log.isLate = false;
         nodes.onRegistered(NodeRows.of(1, "n"), 1L << 40, 1L << 40, Clock.SYSTEM.nanoTime());
         assertNotNull(leases.tryGrant(A, file, LeaseMode.WRITE));
-        log.forcedMax = log.forceRead().join();
+        log.syncedMax = log.syncRead().join();
         var want =
                 LayoutWant.newBuilder()
                         .setInode(file.value())
@@ -388,8 +388,8 @@ class LayoutsTest {
         assertEquals(List.of(), first);
         List<LayoutReply> again = ask(A, want);
         assertEquals(List.of(), again, "the chunk is not on disk yet");
-        log.forcedMax = Long.MAX_VALUE;
-        assertTrue(log.later.complete(log.forceRead().join()));
+        log.syncedMax = Long.MAX_VALUE;
+        assertTrue(log.later.complete(log.syncRead().join()));
         assertEquals(1, first.getFirst().getLayouts(0).getReplicasCount());
         assertEquals(
                 first.getFirst().getLayouts(0).getChunk(),

@@ -31,11 +31,11 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 
 /**
- * Power cuts, and bits that flip in the log (decision 0066): what was forced is there, or the
+ * Power cuts, and bits that flip in the log (decision 0066): what was synced is there, or the
  * server does not start.
  */
 class DamagedLogTest {
-    private static final int FORCED = 40;
+    private static final int SYNCED = 40;
     private static final int ALL = 60;
     private static final SessionId SESSION = new SessionId(7);
 
@@ -67,7 +67,7 @@ class DamagedLogTest {
         }
     }
 
-    /** Writes records; what kill -9 leaves when a part of them was forced. */
+    /** Writes records; what kill -9 leaves when a part of them was synced. */
     private Path killed(StoreBudget budget, int bytes) throws Exception {
         Path copy = scratch.resolve("killed");
         try (LocalLog log = open(scratch.resolve("db"), budget)) {
@@ -75,14 +75,14 @@ class DamagedLogTest {
             for (int number = 1; number <= ALL; number++) {
                 long position =
                         log.submit(new Put(number, bytes)).get(30, TimeUnit.SECONDS).position();
-                if (number == FORCED) {
-                    var _ = log.force(position).get(30, TimeUnit.SECONDS);
-                    proven = Files.readAllBytes(scratch.resolve("db/forced-records"));
+                if (number == SYNCED) {
+                    var _ = log.sync(position).get(30, TimeUnit.SECONDS);
+                    proven = Files.readAllBytes(scratch.resolve("db/synced-records"));
                 }
             }
             write(copy, atOneMoment(scratch.resolve("db")));
-            // The committer may have forced more since.
-            Files.write(copy.resolve("forced-records"), proven);
+            // The committer may have synced more since.
+            Files.write(copy.resolve("synced-records"), proven);
         }
         return copy;
     }
@@ -153,7 +153,7 @@ class DamagedLogTest {
     }
 
     @Test
-    void aLogDamagedBeforeWhatWasForcedIsRefusedAndNotTouched() throws Exception {
+    void aLogDamagedBeforeWhatWasSyncedIsRefusedAndNotTouched() throws Exception {
         Path copy = killed(StoreBudget.SMALL, 100);
         Path file = logs(copy).getLast();
         int middle = (int) Files.size(file) / 3;
@@ -168,8 +168,8 @@ class DamagedLogTest {
         }
         assertArrayEquals(damaged, Files.readAllBytes(file));
         flip(file, middle);
-        try (LocalLog mended = open(copy, StoreBudget.SMALL)) {
-            assertEquals(ALL, survivors(mended));
+        try (LocalLog repaired = open(copy, StoreBudget.SMALL)) {
+            assertEquals(ALL, survivors(repaired));
         }
     }
 
@@ -189,18 +189,18 @@ class DamagedLogTest {
                 fewest = Math.min(fewest, survivors(after));
             }
         }
-        assertTrue(fewest >= FORCED && fewest < ALL, "left: " + fewest);
+        assertTrue(fewest >= SYNCED && fewest < ALL, "left: " + fewest);
     }
 
     @Test
-    void aRecordTornBehindWhatWasForcedIsCutOff() throws Exception {
+    void aRecordTornBehindWhatWasSyncedIsCutOff() throws Exception {
         Path copy = killed(StoreBudget.SMALL, 100);
         Path file = logs(copy).getLast();
         flip(file, (int) (Files.size(file) * 9 / 10));
         int left;
         try (LocalLog log = open(copy, StoreBudget.SMALL)) {
             left = survivors(log);
-            assertTrue(left >= FORCED && left < ALL, "left: " + left);
+            assertTrue(left >= SYNCED && left < ALL, "left: " + left);
             var _ = log.submit(new Put(left + 1, 100)).get(30, TimeUnit.SECONDS);
         }
         try (LocalLog log = open(copy, StoreBudget.SMALL)) {
@@ -216,7 +216,7 @@ class DamagedLogTest {
     }
 
     @Test
-    void whateverBitFlipsInTheLogsOfTablesWrittenOutWhatWasForcedIsThereOrItIsRefused()
+    void whateverBitFlipsInTheLogsOfTablesWrittenOutWhatWasSyncedIsThereOrItIsRefused()
             throws Exception {
         Path copy = killed(TINY, 10_000);
         Map<String, byte[]> before = contents(copy);
@@ -237,7 +237,7 @@ class DamagedLogTest {
             try (LocalLog log = open(damaged, TINY)) {
                 opened++;
                 int left = survivors(log);
-                assertTrue(left >= FORCED, left + " left after " + file + " at " + at);
+                assertTrue(left >= SYNCED, left + " left after " + file + " at " + at);
             } catch (StoreException e) {
                 refused++;
             }

@@ -178,7 +178,7 @@ class LocalLogTest {
         assertTrue(log.submit(new Broken()).isCompletedExceptionally());
         assertEquals(List.of(), fatal);
         assertNull(log.read(t -> t.volume(9)));
-        assertTrue(done(log.submitForced(new SetUp())));
+        assertTrue(done(log.submitSynced(new SetUp())));
     }
 
     @Test
@@ -188,19 +188,19 @@ class LocalLogTest {
     }
 
     @Test
-    void forceReachesThePositionAndIsSharedByAllWhoWait() {
+    void syncReachesThePositionAndIsSharedByAllWhoWait() {
         done(log.submit(new SetUp()));
-        List<CompletableFuture<Long>> forces = new ArrayList<>();
+        List<CompletableFuture<Long>> syncs = new ArrayList<>();
         long last = 0;
         for (int i = 0; i < 50; i++) {
             last = done(log.submit(submit(1 + i, 0, create("f" + i)))).position();
-            forces.add(log.force(last));
+            syncs.add(log.sync(last));
         }
-        for (CompletableFuture<Long> force : forces) {
-            done(force);
+        for (CompletableFuture<Long> sync : syncs) {
+            done(sync);
         }
-        assertTrue(log.forcedPosition() >= last);
-        assertEquals(log.forcedPosition(), done(log.force(last)));
+        assertTrue(log.syncedPosition() >= last);
+        assertEquals(log.syncedPosition(), done(log.sync(last)));
     }
 
     @Test

@@ -31,7 +31,7 @@ import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 class NodeAdmissionModelTest {
     private static final int SEEDS = 3_000;
     private static final int STEPS = 60;
-    private static final int MACHINES = 3;
+    private static final int HOSTS = 3;
 
     /** Decisions that go wrong because they do not see something. */
     enum Blind {
@@ -71,14 +71,14 @@ class NodeAdmissionModelTest {
         }
     }
 
-    /** A machine with its configuration, a disk, and perhaps a process. */
-    private static final class Machine {
+    /** A host with its configuration, a disk, and perhaps a process. */
+    private static final class Host {
         final String name;
         Disk disk;
         boolean runs;
         int node;
 
-        Machine(String name, Disk disk) {
+        Host(String name, Disk disk) {
             this.name = name;
             this.disk = disk;
         }
@@ -87,10 +87,10 @@ class NodeAdmissionModelTest {
     private static final class Model {
         final Random random;
         final @Nullable Blind blind;
-        final List<Machine> machines = new ArrayList<>();
+        final List<Host> hosts = new ArrayList<>();
         final List<Disk> backups = new ArrayList<>();
         final TreeMap<Integer, NodeRow> rows = new TreeMap<>();
-        final Map<Integer, Machine> served = new HashMap<>();
+        final Map<Integer, Host> served = new HashMap<>();
         final Map<Integer, Integer> heardAt = new HashMap<>();
 
         /**
@@ -106,16 +106,16 @@ class NodeAdmissionModelTest {
         Model(long seed, @Nullable Blind blind) {
             this.random = new Random(seed);
             this.blind = blind;
-            for (int i = 1; i <= MACHINES; i++) {
-                machines.add(new Machine("node" + (i % 2), new Disk(++stores)));
+            for (int i = 1; i <= HOSTS; i++) {
+                hosts.add(new Host("node" + (i % 2), new Disk(++stores)));
             }
         }
 
         /** What went wrong, or null. */
         @Nullable String run() {
             for (now = 0; now < STEPS; now++) {
-                var machine = machines.get(random.nextInt(MACHINES));
-                String wrong = machine.runs ? live(machine) : rest(machine);
+                var host = hosts.get(random.nextInt(HOSTS));
+                String wrong = host.runs ? live(host) : rest(host);
                 if (wrong != null) {
                     return wrong + " at step " + now;
                 }
@@ -123,68 +123,68 @@ class NodeAdmissionModelTest {
             return null;
         }
 
-        private @Nullable String live(Machine machine) {
+        private @Nullable String live(Host host) {
             switch (random.nextInt(6)) {
-                case 0 -> machine.runs = false;
-                case 1 -> backups.add(machine.disk.copy());
+                case 0 -> host.runs = false;
+                case 1 -> backups.add(host.disk.copy());
                 default -> {
-                    var row = rows.get(machine.node);
-                    if (row == null || row.lastStart() != machine.disk.starts.getLast()) {
-                        machine.runs = false; // told to stop
+                    var row = rows.get(host.node);
+                    if (row == null || row.lastStart() != host.disk.starts.getLast()) {
+                        host.runs = false; // told to stop
                         return null;
                     }
-                    machine.disk.writes.add(++numbers);
-                    machine.disk.end++;
+                    host.disk.writes.add(++numbers);
+                    host.disk.end++;
                     long since = 1 + random.nextLong(numbers);
                     acknowledged
-                            .get(machine.node)
-                            .put(numbers, row.mute().covers(since) ? numbers : since);
-                    heardAt.put(machine.node, now);
-                    rows.put(machine.node, row.withLogEnd(machine.disk.end));
+                            .get(host.node)
+                            .put(numbers, row.nonVoting().covers(since) ? numbers : since);
+                    heardAt.put(host.node, now);
+                    rows.put(host.node, row.withLogEnd(host.disk.end));
                 }
             }
             return null;
         }
 
-        private @Nullable String rest(Machine machine) {
+        private @Nullable String rest(Host host) {
             switch (random.nextInt(12)) {
-                case 0 -> backups.add(machine.disk.copy());
-                case 1 -> machine.disk = new Disk(++stores);
+                case 0 -> backups.add(host.disk.copy());
+                case 1 -> host.disk = new Disk(++stores);
                 case 2 -> {
                     if (!backups.isEmpty()) {
-                        machine.disk = backups.get(random.nextInt(backups.size())).copy();
+                        host.disk = backups.get(random.nextInt(backups.size())).copy();
                     }
                 }
                 case 3 -> {
-                    var other = machines.get(random.nextInt(MACHINES));
+                    var other = hosts.get(random.nextInt(HOSTS));
                     if (!other.runs) {
                         var disk = other.disk;
-                        other.disk = machine.disk;
-                        machine.disk = disk;
+                        other.disk = host.disk;
+                        host.disk = disk;
                     }
                 }
-                case 4 -> start(machine); // without a metadata server
+                case 4 -> start(host); // without a metadata server
                 default -> {
-                    start(machine);
-                    return register(machine);
+                    start(host);
+                    return register(host);
                 }
             }
             return null;
         }
 
         /** Recovery begins a new segment; what compaction writes makes the log longer. */
-        private void start(Machine machine) {
-            var disk = machine.disk;
+        private void start(Host host) {
+            var disk = host.disk;
             disk.starts.add(++numbers);
             disk.endFound = disk.endFound < 0 ? disk.end : disk.endFound;
             disk.end = (disk.end / 100 + 1) * 100 + random.nextInt(3);
         }
 
-        private @Nullable String register(Machine machine) {
-            var disk = machine.disk;
+        private @Nullable String register(Host host) {
+            var disk = host.disk;
             var request =
                     RegisterNodeRequest.newBuilder()
-                            .setName(machine.name)
+                            .setName(host.name)
                             .setHost("h")
                             .setPort(1)
                             .setStoreIdentity(ByteString.copyFrom(new byte[] {(byte) disk.store}))
@@ -192,28 +192,29 @@ class NodeAdmissionModelTest {
                             .setLogEnd(disk.endFound)
                             .setRegistration(disk.registration)
                             .setChunks(disk.writes.size())
-                            .setNewStore(random.nextInt(3) == 0 ? lastOf(machine.name) : 0);
+                            .setNewStore(random.nextInt(3) == 0 ? lastOf(host.name) : 0);
             if (blind != null) {
-                request = blinded(blind, machine, blind.change.apply(request));
+                request = blinded(blind, host, blind.change.apply(request));
             }
             var all = rows.values().stream().map(this::known).toList();
             long fresh = ++numbers;
-            var answer = NodeAdmission.decide(all, machine.name, request.build(), fresh, 0);
+            var answer = NodeAdmission.decide(all, host.name, request.build(), fresh, 0);
             if (!(answer instanceof Answer.Admitted(NodeRow row))) {
                 return null;
             }
             int number = row.id().value();
             var needed = new HashMap<>(acknowledged.computeIfAbsent(number, _ -> new HashMap<>()));
-            needed.values().removeIf(row.mute()::covers);
+            needed.values().removeIf(row.nonVoting()::covers);
             if (!disk.writes.containsAll(needed.keySet())) {
                 return "node " + number + " votes without all that it acknowledged";
             }
-            if (current.get(number) == disk && !row.mute().equals(rows.get(number).mute())) {
+            if (current.get(number) == disk
+                    && !row.nonVoting().equals(rows.get(number).nonVoting())) {
                 return "node " + number + " lost its vote for nothing";
             }
 
-            var last = served.put(number, machine);
-            if (last != null && last != machine && last.runs && last.node == number) {
+            var last = served.put(number, host);
+            if (last != null && last != host && last.runs && last.node == number) {
                 return "node " + number + " was taken from a running process";
             }
             rows.put(number, row);
@@ -222,18 +223,16 @@ class NodeAdmissionModelTest {
             disk.starts.subList(0, disk.starts.size() - 1).clear();
             disk.endFound = -1;
             disk.registration = row.registration();
-            machine.node = number;
-            machine.runs = true;
+            host.node = number;
+            host.runs = true;
             return null;
         }
 
         private RegisterNodeRequest.Builder blinded(
-                Blind what, Machine machine, RegisterNodeRequest.Builder request) {
-            int last = lastOf(machine.name);
+                Blind what, Host host, RegisterNodeRequest.Builder request) {
+            int last = lastOf(host.name);
             var row = rows.get(last);
-            if (what == Blind.TO_EMPTY_DIRECTORIES
-                    && row != null
-                    && machine.disk.writes.isEmpty()) {
+            if (what == Blind.TO_EMPTY_DIRECTORIES && row != null && host.disk.writes.isEmpty()) {
                 request.setStoreIdentity(ByteString.copyFrom(row.storeIdentity()))
                         .setLogEnd(Long.MAX_VALUE);
             }

@@ -14,7 +14,7 @@ import org.keelfs.metadata.nodes.NodeAdmission.Known;
 import org.keelfs.metadata.nodes.NodeAdmission.LastStart;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 
 /** Each case of a registration; {@link NodeAdmissionModelTest} mixes them. */
@@ -42,7 +42,7 @@ class NodeAdmissionTest {
                 1000,
                 50,
                 500,
-                Muteness.since(7),
+                NonVoting.since(7),
                 List.of(),
                 false,
                 "m",
@@ -84,10 +84,11 @@ class NodeAdmissionTest {
         assertEquals(new Answer.Refused(reason, busy), decide(request));
     }
 
-    private NodeRow assertAdmitted(int number, long muteEpoch, RegisterNodeRequest.Builder asked) {
+    private NodeRow assertAdmitted(
+            int number, long nonVotingEpoch, RegisterNodeRequest.Builder asked) {
         var row = assertInstanceOf(Answer.Admitted.class, decide(asked)).row();
         assertEquals(number, row.id().value());
-        assertEquals(muteEpoch, row.mute().before());
+        assertEquals(nonVotingEpoch, row.nonVoting().before());
         assertEquals(START, row.lastStart());
         assertEquals(asked.getLogEnd(), row.logEnd());
         assertArrayEquals(asked.getStoreIdentity().toByteArray(), row.storeIdentity());
@@ -119,14 +120,14 @@ class NodeAdmissionTest {
     }
 
     @Test
-    void anOlderCopyOrADamagedLogIsMute() {
+    void anOlderCopyOrADamagedLogIsNonVoting() {
         assertAdmitted(17, FRESH, node1().clearStarts().addStarts(999).addStarts(START));
         assertAdmitted(17, FRESH, node1().setLogEnd(499));
         assertAdmitted(17, FRESH, node1().setLogDamaged(true));
     }
 
     @Test
-    void theNewerStoreIsMuteOnlyForTheTimeInWhichAnOlderCopyServed() {
+    void theNewerStoreIsNonVotingOnlyForTheTimeInWhichAnOlderCopyServed() {
         var older = node1().setStarts(1, 2_001).setLogEnd(400).build();
         var row =
                 assertInstanceOf(
@@ -134,7 +135,7 @@ class NodeAdmissionTest {
                                 NodeAdmission.decide(all, "node1", older, 60, 0))
                         .row();
         know(row, LastStart.SILENT);
-        assertEquals(new Muteness(7, 60, FRESH), assertAdmitted(17, 7, node1()).mute());
+        assertEquals(new NonVoting(7, 60, FRESH), assertAdmitted(17, 7, node1()).nonVoting());
         assertAdmitted(17, FRESH, node1().setLogEnd(499));
     }
 

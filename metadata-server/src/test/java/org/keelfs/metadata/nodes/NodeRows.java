@@ -3,7 +3,7 @@ package org.keelfs.metadata.nodes;
 import java.util.List;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 
 /** Rows of storage nodes for tests. */
 public final class NodeRows {
@@ -22,7 +22,7 @@ public final class NodeRows {
                 1,
                 1,
                 0,
-                Muteness.NONE,
+                NonVoting.NONE,
                 List.of(),
                 false,
                 "",

@@ -26,8 +26,8 @@ class MoveChooserTest {
     private final Set<NodeId> leaving = new LinkedHashSet<>();
     private final Map<NodeId, NodeId> replacements = new HashMap<>();
 
-    private void add(String rack, String machine, boolean alive) {
-        nodes.add(new Candidate(new NodeId(nodes.size() + 1), rack, machine, ROOM, 0, 0, alive));
+    private void add(String rack, String hostname, boolean alive) {
+        nodes.add(new Candidate(new NodeId(nodes.size() + 1), rack, hostname, ROOM, 0, 0, alive));
     }
 
     private static ReplicaSet set(int... numbers) {
@@ -55,7 +55,7 @@ class MoveChooserTest {
     }
 
     @Test
-    void fewestLivingReplicasFirstThenDrainingThenRacksThenMachines() {
+    void fewestLivingReplicasFirstThenDrainingThenRacksThenHosts() {
         add("a", "m1", false);
         add("b", "m2", false);
         add("c", "m3", true);
@@ -88,13 +88,13 @@ class MoveChooserTest {
     }
 
     @Test
-    void aMachineHasOneReplicaWhereThereAreEnough() {
+    void aHostHasOneReplicaWhereThereAreEnough() {
         add("a", "m1", true);
         add("a", "m1", true);
         add("a", "m2", true);
         assertEquals(MoveChooser.NONE, chooser().urgency(set(1, 2, 3)));
         add("a", "m3", true);
-        assertEquals(MoveChooser.MACHINE, chooser().urgency(set(1, 2, 3)));
+        assertEquals(MoveChooser.HOST, chooser().urgency(set(1, 2, 3)));
         assertTrue(settled(set(1, 2, 3), 5).contains(new NodeId(4)));
     }
 

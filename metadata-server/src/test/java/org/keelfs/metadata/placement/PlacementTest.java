@@ -21,8 +21,8 @@ class PlacementTest {
         return new Candidate(new NodeId(id), rack, "", freeBytes, 0, load, alive);
     }
 
-    private static Candidate disk(int id, String rack, String machine) {
-        return new Candidate(new NodeId(id), rack, machine, ROOM, 0, 0, true);
+    private static Candidate disk(int id, String rack, String hostname) {
+        return new Candidate(new NodeId(id), rack, hostname, ROOM, 0, 0, true);
     }
 
     private static Candidate node(int id, String rack) {
@@ -71,7 +71,7 @@ class PlacementTest {
     }
 
     @Test
-    void replicasGoToDifferentMachinesButRacksCountFirst() {
+    void replicasGoToDifferentHostsButRacksCountFirst() {
         var nodes =
                 List.of(
                         disk(1, "a", "m1"),
@@ -80,25 +80,25 @@ class PlacementTest {
                         disk(4, "b", "m3"),
                         disk(5, "b", "m3"));
         for (long seed = 0; seed < 200; seed++) {
-            var machines = new HashSet<String>();
+            var hosts = new HashSet<String>();
             var racks = new HashSet<String>();
             for (NodeId id : Placement.choose(nodes, Set.of(), 3, seed).nodes()) {
-                machines.add(nodes.get(id.value() - 1).machine());
+                hosts.add(nodes.get(id.value() - 1).hostname());
                 racks.add(nodes.get(id.value() - 1).rack());
             }
-            assertEquals(3, machines.size(), "seed " + seed);
+            assertEquals(3, hosts.size(), "seed " + seed);
             assertEquals(2, racks.size(), "seed " + seed);
         }
     }
 
     @Test
-    void nodesOfOneMachineAreUsedIfThereAreTooFewMachines() {
+    void nodesOfOneHostAreUsedIfThereAreTooFewHosts() {
         var nodes = List.of(disk(1, "a", "m"), disk(2, "a", "m"), disk(3, "a", "m"));
         assertEquals(3, Placement.choose(nodes, Set.of(), 3, 1).size());
     }
 
     @Test
-    void oneMoreReplicaGoesToTheRackAndMachineWithTheFewest() {
+    void oneMoreReplicaGoesToTheRackAndHostWithTheFewest() {
         var staying = List.of(disk(1, "a", "m1"), disk(2, "b", "m2"));
         var nodes = new ArrayList<>(staying);
         assertNull(Placement.another(nodes, staying, 1));

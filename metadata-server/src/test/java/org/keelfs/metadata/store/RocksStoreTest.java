@@ -21,7 +21,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
-import org.keelfs.namespace.ChunkPlace;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
@@ -99,8 +99,9 @@ class RocksStoreTest {
         Name name = Name.of("n" + number);
         var entry = new EntryRow(name, anyInode(), FileType.REGULAR, number);
         var xattr = new XattrRow(name, new byte[random.nextInt(2)]);
-        // Also where the keys of places change their length.
-        var place = new ChunkPlace(Integer.MAX_VALUE - 6L + number, new ChunkId(number), number);
+        // Also where the keys of positions change their length.
+        var position =
+                new ChunkMapEntry(Integer.MAX_VALUE - 6L + number, new ChunkId(number), number);
         int kind = random.nextInt(6);
         return tables -> {
             switch (kind) {
@@ -108,8 +109,8 @@ class RocksStoreTest {
                 case 1 -> tables.deleteEntry(inode, entry);
                 case 2 -> tables.putXattr(inode, xattr);
                 case 3 -> tables.deleteXattr(inode, name);
-                case 4 -> tables.putPlace(inode, place);
-                default -> tables.deleteChunkAt(inode, place.index());
+                case 4 -> tables.putMapEntry(inode, position);
+                default -> tables.deleteChunkAt(inode, position.index());
             }
             return kind;
         };
@@ -137,7 +138,7 @@ class RocksStoreTest {
                 tables.xattrs(inode, limit).stream()
                         .map(x -> x.name() + "=" + x.value().length)
                         .toList(),
-                tables.placesFrom(inode, Integer.MAX_VALUE - 6L + from, limit));
+                tables.chunkMapFrom(inode, Integer.MAX_VALUE - 6L + from, limit));
     }
 
     /**

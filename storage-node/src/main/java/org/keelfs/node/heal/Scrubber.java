@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads all stored sectors within some days, and marks those that the disk does not return as they
  * were written. The node answers them as damaged. The metadata server hears of their chunks, and
- * has them restored from other replicas ({@link ChunkMover}). One thread of its own.
+ * has them repaired from other replicas ({@link ReplicaPuller}). One thread of its own.
  */
 public final class Scrubber implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Scrubber.class);
@@ -179,40 +179,40 @@ public final class Scrubber implements AutoCloseable {
         long _ = scrub(chunk, this::check);
     }
 
-    /** Reads neighbouring sectors at a place of the log. Returns the number of damaged ones. */
+    /** Reads neighbouring sectors at a location of the log. Returns the number of damaged ones. */
     private interface RunCheck {
-        long of(ChunkId chunk, int first, int count, long place) throws InterruptedException;
+        long of(ChunkId chunk, int first, int count, long location) throws InterruptedException;
     }
 
     private long scrub(ChunkId chunk, RunCheck check) throws InterruptedException {
         long found = 0;
         int from = 0;
         while (from < CHUNK_SECTORS_MAX) {
-            long[] words = places(chunk, SectorRun.between(from, CHUNK_SECTORS_MAX));
+            long[] words = locations(chunk, SectorRun.between(from, CHUNK_SECTORS_MAX));
             if (words.length == 0) {
                 break;
             }
             int first = RunWords.first(words, 0);
             int count = Math.min(SECTORS_MAX, RunWords.count(words, 0));
             if (!RunWords.isHole(words, 0) && !RunWords.isDamaged(words, 0)) {
-                found += check.of(chunk, first, count, RunWords.place(words, 0));
+                found += check.of(chunk, first, count, RunWords.location(words, 0));
             }
             from = first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count);
         }
         return found;
     }
 
-    private long[] places(ChunkId chunk, SectorRun run) {
+    private long[] locations(ChunkId chunk, SectorRun run) {
         synchronized (index.lock(chunk)) {
-            return index.places(chunk, run);
+            return index.locations(chunk, run);
         }
     }
 
-    private long checkInRound(ChunkId chunk, int first, int count, long place)
+    private long checkInRound(ChunkId chunk, int first, int count, long location)
             throws InterruptedException {
         long found = 0;
         try {
-            found = check(chunk, first, count, place);
+            found = check(chunk, first, count, location);
         } catch (BudgetExceededException e) {
             LOG.debug("some sectors of {} are not scrubbed", chunk, e);
         }
@@ -227,10 +227,10 @@ public final class Scrubber implements AutoCloseable {
         return bytesPerSecond == 0 ? 0 : bytes * TimeUnit.SECONDS.toNanos(1) / bytesPerSecond;
     }
 
-    private long check(ChunkId chunk, int first, int count, long place)
+    private long check(ChunkId chunk, int first, int count, long location)
             throws InterruptedException {
-        var segment = store.log().segment(LogPosition.segment(place));
-        if (place >= store.commit().durablePosition() || segment == null || !segment.retain()) {
+        var segment = store.log().segment(LogPosition.segment(location));
+        if (location >= store.commit().durablePosition() || segment == null || !segment.retain()) {
             // The bytes are not written yet, or compaction has moved them and checked the copy.
             return 0;
         }
@@ -238,10 +238,10 @@ public final class Scrubber implements AutoCloseable {
         try {
             var bytes = pool.allocate(count * Payload.STORED_SECTOR_BYTES, MEMORY_TIMEOUT_MS);
             try {
-                segment.readFully(bytes.bytes(), LogPosition.offset(place));
+                segment.readFully(bytes.bytes(), LogPosition.offset(location));
                 int bad = StoredSectors.firstBad(bytes.bytes(), 0);
                 while (bad < count) {
-                    found += mark(chunk, first + bad, 1, placeOf(place, bad));
+                    found += mark(chunk, first + bad, 1, locationOf(location, bad));
                     bad = StoredSectors.firstBad(bytes.bytes(), bad + 1);
                 }
             } finally {
@@ -251,25 +251,25 @@ public final class Scrubber implements AutoCloseable {
             throw new BudgetExceededException(e.getMessage() + "; nothing is damaged");
         } catch (IOException e) {
             limited.say("disk", "The disk cannot read %s: %s".formatted(chunk, e.getMessage()));
-            found += mark(chunk, first, count, place);
+            found += mark(chunk, first, count, location);
         } finally {
             segment.release();
         }
         return found;
     }
 
-    private static long placeOf(long place, int index) {
-        return place + (long) index * Payload.STORED_SECTOR_BYTES;
+    private static long locationOf(long location, int index) {
+        return location + (long) index * Payload.STORED_SECTOR_BYTES;
     }
 
-    private long mark(ChunkId chunk, int first, int count, long place) {
-        if (!index.markDamaged(chunk.value(), first, count, place)) {
+    private long mark(ChunkId chunk, int first, int count, long location) {
+        if (!index.markDamaged(chunk.value(), first, count, location)) {
             return 0;
         }
         limited.say(
                 chunk,
-                "sector %d of %s is damaged at %s; another replica will restore it"
-                        .formatted(first, chunk, LogPosition.describe(place)));
+                "sector %d of %s is damaged at %s; another replica will repair it"
+                        .formatted(first, chunk, LogPosition.describe(location)));
         damaged.add(count);
         return count;
     }

@@ -23,7 +23,7 @@ import org.keelfs.node.store.LogRecord;
 import org.keelfs.node.store.RunWords;
 import org.keelfs.node.store.SectorIndex;
 import org.keelfs.register.Digest;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
@@ -31,7 +31,7 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 
 /**
- * The state of every chunk on this node, and the places of its sectors in the log. {@link
+ * The state of every chunk on this node, and the locations of its sectors in the log. {@link
  * org.keelfs.register.ReplicaRegister} works on this table. Recently used chunks are in memory, up
  * to a limit of bytes. RocksDB has all chunks as of the last checkpoint, and the log has the
  * changes since.
@@ -78,7 +78,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     private volatile long floor;
     private volatile long floorPosition;
     private final Object floorLock = new Object();
-    private volatile Muteness muteness = Muteness.NONE;
+    private volatile NonVoting nonVoting = NonVoting.NONE;
 
     /**
      * Opens the table.
@@ -163,8 +163,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public void mute(Muteness mute) {
-        muteness = mute;
+    public void setNonVoting(NonVoting nonVoting) {
+        this.nonVoting = nonVoting;
     }
 
     // ---- appending ----
@@ -178,8 +178,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /**
-     * Appends a record of the register machine and shows its effect at once. The caller holds the
-     * chunk's lock. Takes one more count of each payload.
+     * Appends a record of the register state machine and shows its effect at once. The caller holds
+     * the chunk's lock. Takes one more count of each payload.
      */
     public long append(ReplicaRecord record) {
         var values = LogRecord.values(record);
@@ -281,7 +281,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         return ready;
     }
 
-    // ---- what the machine sees; the caller holds the chunk's lock ----
+    // ---- what the state machine sees; the caller holds the chunk's lock ----
 
     @Override
     public @Nullable ReplicaState state(ChunkId chunk) {
@@ -294,8 +294,8 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public Muteness muteness() {
-        return muteness;
+    public NonVoting nonVoting() {
+        return nonVoting;
     }
 
     @Override
@@ -317,7 +317,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         return stamps;
     }
 
-    /** Runs of one timestamp may lie in several places. Here they become one run. */
+    /** Runs of one timestamp may lie in several locations. Here they become one run. */
     private static void addStamp(List<StampRun> stamps, int first, int end, long[] words, int i) {
         var timestamp = RunWords.timestamp(words, i);
         boolean hole = RunWords.isHole(words, i);
@@ -370,7 +370,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                 i < runs.count() && RunWords.first(runs.words(), i) < range.end();
                 i++) {
             // The log becomes durable in whole records. So one durable byte of a record is enough.
-            position = Math.max(position, RunWords.place(runs.words(), i) + 1);
+            position = Math.max(position, RunWords.location(runs.words(), i) + 1);
         }
         return position;
     }
@@ -382,8 +382,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     // ---- what drivers see ----
 
-    /** Runs of a range with their places, cut to the range. The caller holds the chunk's lock. */
-    public long[] places(ChunkId chunk, SectorRun range) {
+    /**
+     * Runs of a range with their locations, cut to the range. The caller holds the chunk's lock.
+     */
+    public long[] locations(ChunkId chunk, SectorRun range) {
         var list = new WordList();
         var runs = entry(chunk).runs;
         long[] words = runs.words();
@@ -401,7 +403,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     /** Sectors of a range whose bytes are lost here. The caller holds the chunk's lock. */
     public List<SectorRun> damagedRuns(ChunkId chunk, SectorRun range) {
         var damaged = new ArrayList<SectorRun>();
-        long[] words = places(chunk, range);
+        long[] words = locations(chunk, range);
         for (int i = 0; i < words.length / RunWords.WORDS; i++) {
             if (RunWords.isDamaged(words, i)) {
                 damaged.add(new SectorRun(RunWords.first(words, i), RunWords.count(words, i)));
@@ -419,12 +421,12 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public boolean markDamaged(long chunk, int first, int sectorCount, long place) {
+    public boolean markDamaged(long chunk, int first, int sectorCount, long location) {
         var stripe = stripe(chunk);
         synchronized (stripe) {
             var entry = stripe.entry(chunk);
             int before = entry.runs.damagedSectors();
-            if (!entry.runs.markDamaged(first, sectorCount, place, live)) {
+            if (!entry.runs.markDamaged(first, sectorCount, location, live)) {
                 return false;
             }
             entry.dirty = true;

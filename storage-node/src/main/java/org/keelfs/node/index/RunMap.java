@@ -7,7 +7,7 @@ import org.keelfs.node.store.LiveBytes;
 import org.keelfs.node.store.RunWords;
 
 /**
- * The versions and places of one chunk's sectors: disjoint runs in ascending order, as {@link
+ * The versions and locations of one chunk's sectors: disjoint runs in ascending order, as {@link
  * RunWords}. A run that continues its neighbour is merged with it. Guarded by the lock of the
  * chunk's stripe.
  */
@@ -85,8 +85,8 @@ final class RunMap {
     }
 
     /**
-     * Moves sectors to the places of run {@code i} of the other words, if their timestamps are the
-     * same.
+     * Moves sectors to the locations of run {@code i} of the other words, if their timestamps are
+     * the same.
      */
     void relocate(long[] from, int i, LiveBytes live) {
         int first = RunWords.first(from, i);
@@ -111,17 +111,17 @@ final class RunMap {
         }
     }
 
-    /** Marks sectors as damaged if their bytes are still at this place. */
-    boolean markDamaged(int first, int sectorCount, long place, LiveBytes live) {
+    /** Marks sectors as damaged if their bytes are still at this location. */
+    boolean markDamaged(int first, int sectorCount, long location, LiveBytes live) {
         boolean marked = false;
         for (int sector = first; sector < first + sectorCount; sector++) {
             int i = indexFrom(sector);
-            long expected = place + (long) (sector - first) * Payload.STORED_SECTOR_BYTES;
+            long expected = location + (long) (sector - first) * Payload.STORED_SECTOR_BYTES;
             if (i < count
                     && RunWords.first(words, i) <= sector
                     && !RunWords.isHole(words, i)
                     && !RunWords.isDamaged(words, i)
-                    && placeOf(words, i, sector) == expected) {
+                    && locationOf(words, i, sector) == expected) {
                 long[] one = new long[WORDS];
                 cut(words, i, sector, sector + 1, one, 0);
                 one[0] = RunWords.header(sector, 1, false, true);
@@ -146,12 +146,12 @@ final class RunMap {
         System.arraycopy(from, i * WORDS, out, at, WORDS);
         boolean hole = RunWords.isHole(from, i);
         out[at] = RunWords.header(first, end - first, hole, RunWords.isDamaged(from, i));
-        out[at + 4] = hole ? RunWords.place(from, i) : placeOf(from, i, first);
+        out[at + 4] = hole ? RunWords.location(from, i) : locationOf(from, i, first);
     }
 
-    private static long placeOf(long[] words, int i, int sector) {
+    private static long locationOf(long[] words, int i, int sector) {
         long skipped = sector - (long) RunWords.first(words, i);
-        return RunWords.place(words, i) + skipped * Payload.STORED_SECTOR_BYTES;
+        return RunWords.location(words, i) + skipped * Payload.STORED_SECTOR_BYTES;
     }
 
     private void replace(int first, int end, long[] with, int withCount, LiveBytes live) {
@@ -215,15 +215,15 @@ final class RunMap {
                 && RunWords.sameTimestamp(words, i, words, j)
                 && RunWords.isHole(words, i) == RunWords.isHole(words, j)
                 && RunWords.isDamaged(words, i) == RunWords.isDamaged(words, j)
-                && RunWords.place(words, j)
+                && RunWords.location(words, j)
                         == (RunWords.isHole(words, i)
-                                ? RunWords.place(words, i)
-                                : placeOf(words, i, RunWords.first(words, j)));
+                                ? RunWords.location(words, i)
+                                : locationOf(words, i, RunWords.first(words, j)));
     }
 
     private static void countLive(long[] words, int i, int sign, LiveBytes live) {
         if (!RunWords.isHole(words, i) && !RunWords.isDamaged(words, i)) {
-            live.add(RunWords.place(words, i), sign * RunWords.count(words, i));
+            live.add(RunWords.location(words, i), sign * RunWords.count(words, i));
         }
     }
 

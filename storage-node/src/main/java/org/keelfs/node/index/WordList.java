@@ -14,7 +14,7 @@ final class WordList {
         for (int i = 0; i < fromCount; i++) {
             if (!RunWords.isHole(from, i)
                     && !RunWords.isDamaged(from, i)
-                    && LogPosition.segment(RunWords.place(from, i)) == segment) {
+                    && LogPosition.segment(RunWords.location(from, i)) == segment) {
                 add(from, i, RunWords.first(from, i), RunWords.end(from, i));
             }
         }

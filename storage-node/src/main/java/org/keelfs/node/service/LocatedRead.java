@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The places in the log of one answer's bytes. They are those of the moment in which the register
- * machine answered. The read retains its segments, so that compaction cannot delete them before
- * {@link #fetch}. One thread at a time.
+ * The locations in the log of one answer's bytes. They are those of the moment in which the
+ * register state machine answered. The read retains its segments, so that compaction cannot delete
+ * them before {@link #fetch}. One thread at a time.
  */
 final class LocatedRead {
     private static final Logger LOG = LoggerFactory.getLogger(LocatedRead.class);
@@ -66,7 +66,7 @@ final class LocatedRead {
             ChunkIndex index,
             SegmentLog log,
             boolean salvages) {
-        long[] words = index.places(chunk, run);
+        long[] words = index.locations(chunk, run);
         int count = words.length / RunWords.WORDS;
         var held = new ArrayList<Segment>();
         int sectors = 0;
@@ -78,7 +78,7 @@ final class LocatedRead {
             if (salvages && RunWords.isDamaged(words, i)) {
                 continue;
             }
-            var segment = log.segment(LogPosition.segment(RunWords.place(words, i)));
+            var segment = log.segment(LogPosition.segment(RunWords.location(words, i)));
             if (RunWords.isDamaged(words, i) || segment == null || !segment.retain()) {
                 held.forEach(Segment::release);
                 return null;
@@ -140,7 +140,8 @@ final class LocatedRead {
                 if (RunWords.isDamaged(words, i)) {
                     LostSector.fill(bytes.bytes(), 0, run.count());
                 } else {
-                    damaged |= !read(segments[next++], run, RunWords.place(words, i), bytes, index);
+                    damaged |=
+                            !read(segments[next++], run, RunWords.location(words, i), bytes, index);
                 }
             }
             values.add(new ValueRun(run, RunWords.timestamp(words, i), bytes));
@@ -160,9 +161,9 @@ final class LocatedRead {
     }
 
     private boolean read(
-            Segment segment, SectorRun run, long place, PayloadBuffer bytes, ChunkIndex index) {
+            Segment segment, SectorRun run, long location, PayloadBuffer bytes, ChunkIndex index) {
         try {
-            segment.readFully(bytes.bytes(), LogPosition.offset(place));
+            segment.readFully(bytes.bytes(), LogPosition.offset(location));
         } catch (SegmentUnavailableException e) {
             throw new BudgetExceededException(e.getMessage() + "; nothing is damaged");
         } catch (IOException e) {
@@ -170,9 +171,9 @@ final class LocatedRead {
                     "sectors {} of chunk {} cannot be read at {}: {}; another replica has them",
                     run,
                     chunk,
-                    LogPosition.describe(place),
+                    LogPosition.describe(location),
                     e.toString());
-            var _ = index.markDamaged(chunk.value(), run.first(), run.count(), place);
+            var _ = index.markDamaged(chunk.value(), run.first(), run.count(), location);
             LostSector.fill(bytes.bytes(), 0, run.count());
             return false;
         }
@@ -181,16 +182,16 @@ final class LocatedRead {
         while (bad < run.count()) {
             good = false;
             LOG.warn(
-                    "sector {} of chunk {} is damaged at {}; it must be restored from another replica",
+                    "sector {} of chunk {} is damaged at {}; it must be repaired from another replica",
                     run.first() + bad,
                     chunk,
-                    LogPosition.describe(place));
+                    LogPosition.describe(location));
             var _ =
                     index.markDamaged(
                             chunk.value(),
                             run.first() + bad,
                             1,
-                            place + (long) bad * Payload.STORED_SECTOR_BYTES);
+                            location + (long) bad * Payload.STORED_SECTOR_BYTES);
             LostSector.fill(bytes.bytes(), bad, bad + 1);
             bad = StoredSectors.firstBad(bytes.bytes(), bad + 1);
         }

@@ -22,7 +22,7 @@ import org.keelfs.wire.SectorAnswer;
 
 /**
  * One frame of operations on its way through the node. The frame collects the answers of the
- * register machine and the highest log position that they need, and answers all operations
+ * register state machine and the highest log position that they need, and answers all operations
  * together. Confined to the event loop until it waits for the log, then to the thread that
  * completes it. Tokens are indexes of operations.
  */

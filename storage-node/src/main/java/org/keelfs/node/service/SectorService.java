@@ -60,7 +60,7 @@ public final class SectorService {
     private final Executor readers;
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
-    private final ChunkCopier copier;
+    private final CopyOnWrite copier;
     private volatile int node;
 
     /**
@@ -75,7 +75,7 @@ public final class SectorService {
             ServerClock clock,
             BufferPool pool,
             Executor readers,
-            ChunkCopier copier,
+            CopyOnWrite copier,
             Consumer<Throwable> onFatal) {
         this.store = store;
         this.index = index;
@@ -128,7 +128,7 @@ public final class SectorService {
             RpcRequest request,
             List<RegisterCodec.Operation> ops,
             CapabilityVerdict[] allowed,
-            Map<ChunkId, ChunkCopier.Outcome> copies) {
+            Map<ChunkId, CopyOnWrite.Outcome> copies) {
         for (var operation : ops) {
             if (allowed[operation.capability()] instanceof CapabilityVerdict.Valid(var capability)
                     && capability.getOrigin() != 0
@@ -156,7 +156,7 @@ public final class SectorService {
             RpcRequest request,
             List<RegisterCodec.Operation> ops,
             CapabilityVerdict[] allowed,
-            Map<ChunkId, ChunkCopier.Outcome> copies) {
+            Map<ChunkId, CopyOnWrite.Outcome> copies) {
         var payload = request.payload();
         var frame = new SectorFrame(request, index, store.log(), ops.size());
         try {
@@ -198,7 +198,7 @@ public final class SectorService {
             int i,
             RegisterCodec.Operation operation,
             CapabilityVerdict verdict,
-            ChunkCopier.@Nullable Outcome copied,
+            CopyOnWrite.@Nullable Outcome copied,
             boolean space,
             SectorFrame frame) {
         var request = operation.request();
@@ -231,12 +231,12 @@ public final class SectorService {
      * An origin whose local replica missed its seal does not help: the chunk then has no origin
      * here.
      */
-    private Membership membership(Capability capability, ChunkCopier.@Nullable Outcome copied) {
+    private Membership membership(Capability capability, CopyOnWrite.@Nullable Outcome copied) {
         return new Membership(
                 capability.getMembersList().contains(node),
                 capability.getMembersSince(),
                 capability.getCreatedEpoch(),
-                capability.getOrigin() == 0 || copied == ChunkCopier.Outcome.BEHIND
+                capability.getOrigin() == 0 || copied == CopyOnWrite.Outcome.BEHIND
                         ? null
                         : new Membership.CopySource(
                                 new ChunkId(capability.getOrigin()),
@@ -264,7 +264,7 @@ public final class SectorService {
                             CapabilityRights.WRITE | CapabilityRights.SEAL;
                     case RegisterRequest.Write write ->
                             (capability.getRights() & CapabilityRights.WRITE) == 0
-                                            && onlyRestores(write)
+                                            && onlyRepairs(write)
                                     ? CapabilityRights.READ
                                     : CapabilityRights.WRITE;
                     case RegisterRequest.Promise _,
@@ -291,10 +291,10 @@ public final class SectorService {
     }
 
     /**
-     * Whether a WRITE only restores bytes of values that this replica has already. A reader may
+     * Whether a WRITE only repairs bytes of values that this replica has already. A reader may
      * repair a damaged sector this way, but cannot change any version.
      */
-    private boolean onlyRestores(RegisterRequest.Write write) {
+    private boolean onlyRepairs(RegisterRequest.Write write) {
         if (write.payload() == null) {
             return false;
         }

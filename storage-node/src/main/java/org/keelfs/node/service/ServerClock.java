@@ -4,8 +4,8 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.base.Clock;
 
 /**
- * The metadata server's time. Heartbeats set it, and this machine's monotonic clock continues it.
- * Used only for the expiry of capabilities. Any thread.
+ * The metadata server's time. Heartbeats set it, and this state machine's monotonic clock continues
+ * it. Used only for the expiry of capabilities. Any thread.
  */
 public final class ServerClock {
     private record Reading(long serverMs, long atNs) {}
@@ -13,7 +13,7 @@ public final class ServerClock {
     private final Clock clock;
     private volatile Reading reading;
 
-    /** Shows this machine's time until the first heartbeat. */
+    /** Shows this state machine's time until the first heartbeat. */
     public ServerClock(Clock clock) {
         this.clock = clock;
         this.reading = new Reading(TimeUnit.NANOSECONDS.toMillis(clock.wallNs()), clock.nanoTime());

@@ -1,4 +1,4 @@
-/** From an incoming call to the register machine and to the store. */
+/** From an incoming call to the register state machine and to the store. */
 @NullMarked
 package org.keelfs.node.service;
 

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Frees space of the log. The compactor deletes segments without live sectors, copies the live
  * sectors of sparse segments to the end of the log, and punches large dead ranges out of the
- * others. A copied sector keeps its timestamp: only its place changes, never the version that
+ * others. A copied sector keeps its timestamp: only its location changes, never the version that
  * counts.
  *
  * <p>Confined to the maintenance thread.
@@ -108,7 +108,7 @@ final class Compactor {
             }
         }
         if (any) {
-            files.forceDirectory();
+            files.syncDirectory();
         }
     }
 
@@ -261,19 +261,19 @@ final class Compactor {
             int end = RunWords.end(words, i);
             for (int at = first; at < end; at += COPIED_SECTORS_MAX) {
                 int count = Math.min(COPIED_SECTORS_MAX, end - at);
-                long place =
-                        RunWords.place(words, i)
+                long location =
+                        RunWords.location(words, i)
                                 + (long) (at - first) * Payload.STORED_SECTOR_BYTES;
                 copySectors(
                         segment,
                         chunk,
                         new ValueRun(new SectorRun(at, count), RunWords.timestamp(words, i), null),
-                        place);
+                        location);
             }
         }
     }
 
-    private void copySectors(Segment segment, long chunk, ValueRun run, long place)
+    private void copySectors(Segment segment, long chunk, ValueRun run, long location)
             throws IOException, InterruptedException {
         int first = run.run().first();
         int count = run.run().count();
@@ -284,8 +284,8 @@ final class Compactor {
         PayloadBuffer bytes = pool.allocate(length, MEMORY_TIMEOUT_MS);
         try {
             var target = bytes.bytes();
-            if (!isReadable(segment, target, place)) {
-                var _ = index.markDamaged(chunk, first, count, place);
+            if (!isReadable(segment, target, location)) {
+                var _ = index.markDamaged(chunk, first, count, location);
                 return;
             }
             var sectors = bytes.bytes();
@@ -310,7 +310,7 @@ final class Compactor {
                                     chunk,
                                     first + bad,
                                     1,
-                                    place + (long) bad * Payload.STORED_SECTOR_BYTES);
+                                    location + (long) bad * Payload.STORED_SECTOR_BYTES);
                 }
                 from = bad + 1;
             }
@@ -323,15 +323,15 @@ final class Compactor {
     }
 
     /** A part of a disk that cannot be read does not stop the node: other replicas have it. */
-    private static boolean isReadable(Segment segment, ByteBuffer target, long place)
+    private static boolean isReadable(Segment segment, ByteBuffer target, long location)
             throws SegmentUnavailableException {
         try {
-            segment.readFully(target, LogPosition.offset(place));
+            segment.readFully(target, LogPosition.offset(location));
             return true;
         } catch (SegmentUnavailableException e) {
             throw e;
         } catch (IOException e) {
-            LOG.warn("{} cannot be read: {}", LogPosition.describe(place), e.toString());
+            LOG.warn("{} cannot be read: {}", LogPosition.describe(location), e.toString());
             return false;
         }
     }
@@ -383,13 +383,13 @@ final class Compactor {
         }
     }
 
-    /** Marks the places of runs, in units in which records are aligned. */
+    /** Marks the locations of runs, in units in which records are aligned. */
     private static void markLive(long[] words, BitSet live) {
         for (int i = 0; i < words.length / RunWords.WORDS; i++) {
-            long place = LogPosition.offset(RunWords.place(words, i));
-            long end = place + (long) RunWords.count(words, i) * Payload.STORED_SECTOR_BYTES;
+            long location = LogPosition.offset(RunWords.location(words, i));
+            long end = location + (long) RunWords.count(words, i) * Payload.STORED_SECTOR_BYTES;
             live.set(
-                    (int) (place / RecordCodec.ALIGNMENT),
+                    (int) (location / RecordCodec.ALIGNMENT),
                     (int) ((end - 1) / RecordCodec.ALIGNMENT) + 1);
         }
     }

@@ -5,8 +5,8 @@ import java.util.concurrent.TimeUnit;
 /** Counts the reads of the store's log that the disk answered with an error. Thread-safe. */
 public final class DiskErrors {
     /* A good drive loses a single sector now and then: one for some ten TB that are read. The store marks what it could
-     * not read, and does not read this place again. So a good drive causes few errors in a round of the scrubber. A drive
-     * that dies returns errors at many places within hours. */
+     * not read, and does not read this location again. So a good drive causes few errors in a round of the scrubber. A drive
+     * that dies returns errors at many locations within hours. */
     static final int FAILING_ERRORS = 10;
     static final long FAILING_NS = TimeUnit.DAYS.toNanos(1);
 

@@ -75,8 +75,8 @@ public final class DiskFiles implements StoreFiles {
     }
 
     @Override
-    public void forceDirectory() throws IOException {
-        // On Linux, forcing a directory that was opened for reading is fsync(2) of the directory.
+    public void syncDirectory() throws IOException {
+        // On Linux, syncing a directory that was opened for reading is fsync(2) of the directory.
         try (var channel =
                 OpenFiles.patiently(() -> FileChannel.open(directory, StandardOpenOption.READ))) {
             channel.force(true);
@@ -130,7 +130,7 @@ public final class DiskFiles implements StoreFiles {
         }
 
         @Override
-        public void force() throws IOException {
+        public void sync() throws IOException {
             channel.force(false);
         }
 

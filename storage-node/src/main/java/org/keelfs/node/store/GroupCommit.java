@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Appends records to the log and makes them durable: one thread takes everything that waits, writes
- * it, forces it once, and then runs what waited for it. A record gets its position at once; actions
+ * it, syncs it once, and then runs what waited for it. A record gets its position at once; actions
  * that depend on it wait with {@link #onDurable}. A caller that is alone commits itself if the disk
  * is quick.
  *
@@ -91,7 +91,7 @@ public final class GroupCommit implements AutoCloseable {
      * @param durable position up to which the recovered log is durable
      * @param inFlightBytesMax limit of bytes that are appended but not durable; see {@link
      *     #hasRoom}
-     * @param onFatal called once when a write or force fails; nothing is answered after that
+     * @param onFatal called once when a write or sync fails; nothing is answered after that
      */
     GroupCommit(
             SegmentLog log,
@@ -118,7 +118,7 @@ public final class GroupCommit implements AutoCloseable {
         lock.lock();
         try {
             checkAlive();
-            log.place(entry);
+            log.location(entry);
             enqueue(entry);
             queuedBytes += entry.recordBytes();
             if (queuedBytes >= EAGER_BYTES) {
@@ -152,7 +152,7 @@ public final class GroupCommit implements AutoCloseable {
 
     /**
      * Runs the action when the log is durable up to the position: now and on this thread if it is
-     * already durable or quick to force, otherwise on the committer's thread, where it must not
+     * already durable or quick to sync, otherwise on the committer's thread, where it must not
      * block. The action never runs if the store fails before. Not for threads that are interrupted.
      */
     public void onDurable(long position, Runnable action) {
@@ -183,10 +183,10 @@ public final class GroupCommit implements AutoCloseable {
 
     /**
      * Commits on this thread, unless others wait too or the disk is slow. Waking the committer, and
-     * the event loop for the reply, costs more than a quick force.
+     * the event loop for the reply, costs more than a quick sync.
      */
     private void commitAlone() {
-        if (!log.forcesQuickly() || files.isHeldByCurrentThread() || !files.tryLock()) {
+        if (!log.syncsQuickly() || files.isHeldByCurrentThread() || !files.tryLock()) {
             return;
         }
         try {
@@ -353,17 +353,17 @@ public final class GroupCommit implements AutoCloseable {
     @GuardedBy("lock")
     private void addMark() {
         var entry = SegmentLog.PendingRecord.of(LogRecord.commitMark(), new PayloadBuffer[0]);
-        log.place(entry);
+        log.location(entry);
         enqueue(entry);
     }
 
     private void commit(List<SegmentLog.PendingRecord> batch) throws IOException {
         long startNs = System.nanoTime();
         if (!batch.isEmpty()) {
-            log.writeAndForce(batch, durable);
+            log.writeAndSync(batch, durable);
         } else {
-            // A caller waits for a mark that was written but not forced.
-            log.forceWritten();
+            // A caller waits for a mark that was written but not synced.
+            log.syncWritten();
         }
         long syncNs = System.nanoTime() - startNs;
         List<Runnable> released = new ArrayList<>();

@@ -3,6 +3,6 @@ package org.keelfs.node.store;
 /** Listener for stored sectors in the log that become live or dead. */
 @FunctionalInterface
 public interface LiveBytes {
-    /** Sectors at a place became live, or dead with a negative count. */
-    void add(long place, int sectorCount);
+    /** Sectors at a location became live, or dead with a negative count. */
+    void add(long location, int sectorCount);
 }

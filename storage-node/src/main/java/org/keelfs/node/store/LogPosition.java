@@ -1,14 +1,14 @@
 package org.keelfs.node.store;
 
 /**
- * Places in the log as one ascending number: segment number in the high 32 bits, byte offset in the
- * segment's file in the low 32. The <em>position</em> of a record is the place right behind it. The
- * log is durable up to a position when everything in front of it is durable.
+ * Locations in the log as one ascending number: segment number in the high 32 bits, byte offset in
+ * the segment's file in the low 32. The <em>position</em> of a record is the location right behind
+ * it. The log is durable up to a position when everything in front of it is durable.
  */
 public final class LogPosition {
     private LogPosition() {}
 
-    /** The place at this offset of a segment. */
+    /** The location at this offset of a segment. */
     public static long of(int segment, int offset) {
         return ((long) segment << 32) | (offset & 0xffff_ffffL);
     }

@@ -11,8 +11,8 @@ import org.keelfs.register.ValueRun;
 
 /**
  * One record of the log: a {@link ReplicaRecord}, or a record of the store itself. When the record
- * has its place, it also has the places of its stored sectors. The index applies the same class
- * when a record is appended and when it is replayed. Not changed after {@link #placeAt}.
+ * has its location, it also has the locations of its stored sectors. The index applies the same
+ * class when a record is appended and when it is replayed. Not changed after {@link #locationAt}.
  */
 public final class LogRecord {
     /** Kind of a record. The ordinals are the numbers on disk: append only. */
@@ -25,7 +25,7 @@ public final class LogRecord {
         DROP,
         FLOOR,
         /**
-         * New places for sectors with unchanged timestamps: compaction, and repair of damaged
+         * New locations for sectors with unchanged timestamps: compaction, and repair of damaged
          * sectors.
          */
         MOVE,
@@ -61,7 +61,7 @@ public final class LogRecord {
         this.sectorCount = sectors;
     }
 
-    /** A record of the register machine. {@link #payload} returns its payload separately. */
+    /** A record of the register state machine. {@link #payload} returns its payload separately. */
     public static LogRecord of(ReplicaRecord record) {
         return switch (record) {
             case ReplicaRecord.State r ->
@@ -106,7 +106,7 @@ public final class LogRecord {
         return new LogRecord(kind, chunk, state, epoch, runs, values.size());
     }
 
-    /** The stored sectors of a machine's record, in the order of its runs. */
+    /** The stored sectors of a state machine's record, in the order of its runs. */
     public static List<ValueRun> values(ReplicaRecord record) {
         return switch (record) {
             case ReplicaRecord.Put r -> r.values();
@@ -138,17 +138,17 @@ public final class LogRecord {
         return buffers;
     }
 
-    /** Sets the place of the record, and so the places of its stored sectors. */
-    void placeAt(long start, int headerBytes, int recordBytes) {
+    /** Sets the location of the record, and so the locations of its stored sectors. */
+    void locationAt(long start, int headerBytes, int recordBytes) {
         this.start = start;
         this.end = start + recordBytes;
-        long place = start + headerBytes;
+        long location = start + headerBytes;
         for (int i = 0; i < runCount; i++) {
             if (RunWords.isHole(runs, i)) {
-                RunWords.setPlace(runs, i, start);
+                RunWords.setLocation(runs, i, start);
             } else {
-                RunWords.setPlace(runs, i, place);
-                place += (long) RunWords.count(runs, i) * Payload.STORED_SECTOR_BYTES;
+                RunWords.setLocation(runs, i, location);
+                location += (long) RunWords.count(runs, i) * Payload.STORED_SECTOR_BYTES;
             }
         }
     }
@@ -199,7 +199,7 @@ public final class LogRecord {
         return sectorCount;
     }
 
-    /** Place of the record's first byte. */
+    /** Location of the record's first byte. */
     public long start() {
         return start;
     }

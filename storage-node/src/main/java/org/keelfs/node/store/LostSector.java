@@ -14,10 +14,10 @@ import org.keelfs.register.ValueRun;
 /**
  * A stored sector that stands for one whose bytes are lost. Healing carries it with the sector's
  * timestamp, so the rest of the chunk can move. The receiver marks the sector as damaged: reads
- * fail, and a good copy can still restore it.
+ * fail, and a good copy can still repair it.
  */
 public final class LostSector {
-    /** In place of nonce and tag. */
+    /** In location of nonce and tag. */
     private static final byte[] MARK =
             "KEELFS: THIS SECTOR IS LOST.".getBytes(StandardCharsets.US_ASCII);
 

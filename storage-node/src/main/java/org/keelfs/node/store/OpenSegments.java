@@ -167,7 +167,7 @@ final class OpenSegments {
         }
     }
 
-    /** Errors do not matter: everything that counts was forced, or the file was only read. */
+    /** Errors do not matter: everything that counts was synced, or the file was only read. */
     private static void close(StoreFile file) {
         try {
             file.close();

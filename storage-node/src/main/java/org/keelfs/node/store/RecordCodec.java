@@ -14,7 +14,7 @@ import org.keelfs.register.ReplicaState;
  * <pre>
  * offset size
  *      0    4  magic "KLR1"
- *      4    4  CRC-32C of (store's log seed, place of the record, bytes 8 to the end of the header)
+ *      4    4  CRC-32C of (store's log seed, location of the record, bytes 8 to the end of the header)
  *      8    4  bytes of the record, a multiple of 64
  *     12    4  bytes of the header
  *     16    8  durable position known when the record was written
@@ -33,11 +33,11 @@ import org.keelfs.register.ReplicaState;
  * </pre>
  *
  * The seed is random and never leaves the node. So the bytes of a client never look like a record,
- * and neither does a record at another place. A segment starts with:
+ * and neither does a record at another location. A segment starts with:
  *
  * <pre>
  *      0    4  magic "KLSG"
- *      4    4  CRC-32C of (seed, place, bytes 8 to 64)
+ *      4    4  CRC-32C of (seed, location, bytes 8 to 64)
  *      8    4  version 1
  *     12    4  segment number
  *     16    8  position at which the log ended when the segment was begun
@@ -71,7 +71,7 @@ final class RecordCodec {
 
     private final byte[] seed;
     private final CRC32C crc = new CRC32C();
-    private final byte[] placeBytes = new byte[Long.BYTES];
+    private final byte[] locationBytes = new byte[Long.BYTES];
 
     RecordCodec(byte[] seed) {
         this.seed = seed.clone();
@@ -141,14 +141,14 @@ final class RecordCodec {
 
     /**
      * The record whose complete header starts at the buffer's position, or null when there is none.
-     * The buffer's position must be this place of the log; it does not move.
+     * The buffer's position must be this location of the log; it does not move.
      */
-    @Nullable LogRecord decodeHeader(long place, ByteBuffer in) {
+    @Nullable LogRecord decodeHeader(long location, ByteBuffer in) {
         int headerBytes = peekHeaderBytes(in);
         int at = in.position();
         if (headerBytes == 0
                 || in.remaining() < headerBytes
-                || in.getInt(at + 4) != checksum(place, in, at, headerBytes)) {
+                || in.getInt(at + 4) != checksum(location, in, at, headerBytes)) {
             return null;
         }
         int kind = in.get(at + 24);
@@ -177,7 +177,7 @@ final class RecordCodec {
                         runs,
                         runCount);
         int recordBytes = in.getInt(at + 8);
-        record.placeAt(place, headerBytes, recordBytes);
+        record.locationAt(location, headerBytes, recordBytes);
         return record;
     }
 
@@ -211,8 +211,8 @@ final class RecordCodec {
         while (out.position() < start + SEGMENT_HEADER_BYTES) {
             out.putLong(0);
         }
-        long place = LogPosition.of(segment, 0);
-        out.putInt(start + 4, checksum(place, out, start, SEGMENT_HEADER_BYTES));
+        long location = LogPosition.of(segment, 0);
+        out.putInt(start + 4, checksum(location, out, start, SEGMENT_HEADER_BYTES));
     }
 
     /**
@@ -232,13 +232,13 @@ final class RecordCodec {
         return in.getLong(at + 16);
     }
 
-    private int checksum(long place, ByteBuffer bytes, int start, int length) {
+    private int checksum(long location, ByteBuffer bytes, int start, int length) {
         for (int i = 0; i < Long.BYTES; i++) {
-            placeBytes[i] = (byte) (place >>> (8 * i));
+            locationBytes[i] = (byte) (location >>> (8 * i));
         }
         crc.reset();
         crc.update(seed);
-        crc.update(placeBytes);
+        crc.update(locationBytes);
         crc.update(bytes.slice(start + 8, length - 8));
         return (int) crc.getValue();
     }

@@ -15,15 +15,15 @@ import org.slf4j.LoggerFactory;
  * Reads the log from the last checkpoint on and decides which records count (DESIGN, "Storage
  * node").
  *
- * <p>The first pass finds every complete record, every bad place, and the highest position that is
- * proven durable. Each record carries the durable position known when it was written, and an idle
- * log adds a mark. A bad place below the proven position is damage: acknowledged data is lost
- * there. The first bad place at or above it is the torn end after a crash: the log is cut there. A
- * record below the proven position with a good header and some bad sectors loses only these
- * sectors.
+ * <p>The first pass finds every complete record, every bad location, and the highest position that
+ * is proven durable. Each record carries the durable position known when it was written, and an
+ * idle log adds a mark. A bad location below the proven position is damage: acknowledged data is
+ * lost there. The first bad location at or above it is the torn end after a crash: the log is cut
+ * there. A record below the proven position with a good header and some bad sectors loses only
+ * these sectors.
  *
  * <p>The second pass replays the records in log order, whatever their timestamps are. Records that
- * are kept but not proven are first written again in place and forced. After a failed force the
+ * are kept but not proven are first written again in place and synced. After a failed sync the
  * system may show bytes that it will never write to the disk unless they are written again.
  */
 final class Recovery {
@@ -98,7 +98,7 @@ final class Recovery {
             LOG.info("torn tail of the log cut at {}", LogPosition.describe(cut));
             cutAt(cut);
         }
-        // This comes before the index: the index may reach the disk earlier than the next force.
+        // This comes before the index: the index may reach the disk earlier than the next sync.
         rewriteUnproven();
         int replayed = replay(cut, replay);
         int next = sizes.isEmpty() ? 1 : sizes.lastKey() + 1;
@@ -171,14 +171,15 @@ final class Recovery {
             try (var file = files.open(Segment.name(number))) {
                 var scanner = new SegmentScanner(file, number, codec, SegmentScanner.WHOLE_RECORDS);
                 for (; i < foundCount && LogPosition.segment(found[i]) == number; i++) {
-                    long place = found[i];
-                    if (place >= cut) {
+                    long location = found[i];
+                    if (location >= cut) {
                         return replayed;
                     }
-                    var record = scanner.record(LogPosition.offset(place));
+                    var record = scanner.record(LogPosition.offset(location));
                     if (record == null) {
                         throw new IOException(
-                                "record changed while it was read: " + LogPosition.describe(place));
+                                "record changed while it was read: "
+                                        + LogPosition.describe(location));
                     }
                     replay.accept(record);
                     end = record.position();
@@ -190,25 +191,25 @@ final class Recovery {
     }
 
     /**
-     * Removes everything from this place on. The last file goes first, so that a crash leaves no
+     * Removes everything from this location on. The last file goes first, so that a crash leaves no
      * gap.
      */
     private void cutAt(long cut) throws IOException {
         int number = LogPosition.segment(cut);
         for (int later : sizes.descendingMap().headMap(number, false).keySet().stream().toList()) {
             files.delete(Segment.name(later));
-            files.forceDirectory();
+            files.syncDirectory();
             sizes.remove(later);
         }
         int offset = LogPosition.offset(cut);
         if (offset < RecordCodec.SEGMENT_HEADER_BYTES) {
             files.delete(Segment.name(number));
-            files.forceDirectory();
+            files.syncDirectory();
             sizes.remove(number);
         } else if (sizes.containsKey(number) && sizes.getOrDefault(number, 0L) > offset) {
             try (var file = files.open(Segment.name(number))) {
                 file.truncate(offset);
-                file.force();
+                file.sync();
             }
             sizes.put(number, (long) offset);
         }
@@ -223,7 +224,7 @@ final class Recovery {
             }
             try (var file = files.open(Segment.name(number))) {
                 rewrite(file, from, segment.getValue());
-                file.force();
+                file.sync();
             }
         }
     }
@@ -246,17 +247,17 @@ final class Recovery {
         }
     }
 
-    private void addFound(long place) {
+    private void addFound(long location) {
         if (foundCount == found.length) {
             found = Arrays.copyOf(found, foundCount * 2);
         }
-        found[foundCount++] = place;
+        found[foundCount++] = location;
     }
 
-    private void addBad(long place) {
+    private void addBad(long location) {
         if (badCount == bad.length) {
             bad = Arrays.copyOf(bad, badCount * 2);
         }
-        bad[badCount++] = place;
+        bad[badCount++] = location;
     }
 }

@@ -11,7 +11,7 @@ import org.keelfs.model.Timestamp;
  * word 1  timestamp: epoch
  * word 2  timestamp: counter
  * word 3  timestamp: session
- * word 4  place in the log of the first stored sector; of a hole, of the record that made it
+ * word 4  location in the log of the first stored sector; of a hole, of the record that made it
  * </pre>
  */
 public final class RunWords {
@@ -32,13 +32,13 @@ public final class RunWords {
             int count,
             Timestamp timestamp,
             boolean hole,
-            long place) {
+            long location) {
         int at = i * WORDS;
         words[at] = header(first, count, hole, false);
         words[at + 1] = timestamp.epoch();
         words[at + 2] = timestamp.counter();
         words[at + 3] = timestamp.session();
-        words[at + 4] = place;
+        words[at + 4] = location;
     }
 
     /** Word 0. */
@@ -82,11 +82,11 @@ public final class RunWords {
         return a[x + 1] == b[y + 1] && a[x + 2] == b[y + 2] && a[x + 3] == b[y + 3];
     }
 
-    public static long place(long[] words, int i) {
+    public static long location(long[] words, int i) {
         return words[i * WORDS + 4];
     }
 
-    public static void setPlace(long[] words, int i, long place) {
-        words[i * WORDS + 4] = place;
+    public static void setLocation(long[] words, int i, long location) {
+        words[i * WORDS + 4] = location;
     }
 }

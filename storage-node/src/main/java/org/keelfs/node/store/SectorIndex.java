@@ -2,13 +2,13 @@ package org.keelfs.node.store;
 
 import java.util.List;
 import java.util.function.LongConsumer;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.ValueRun;
 
 /**
- * The index as the store sees it. The index knows the places of each chunk's sectors. Records are
- * applied in log order for each chunk. The index knows the last record that it has of each chunk,
- * and skips older ones.
+ * The index as the store sees it. The index knows the locations of each chunk's sectors. Records
+ * are applied in log order for each chunk. The index knows the last record that it has of each
+ * chunk, and skips older ones.
  */
 public interface SectorIndex extends AutoCloseable {
     /** Position up to which the index on disk has everything, or 0 before the first checkpoint. */
@@ -30,20 +30,21 @@ public interface SectorIndex extends AutoCloseable {
     void markAllDamaged() throws InterruptedException;
 
     /** Seals before this epoch do not count (R12); 0 for none. */
-    void mute(Muteness mute);
+    void setNonVoting(NonVoting nonVoting);
 
     /**
      * Runs of a chunk, in place or staged, whose bytes are in this segment, as {@link RunWords}.
      */
     long[] runsIn(long chunk, int segment);
 
-    /** Appends a record with new places for sectors. Their timestamps stay. */
+    /** Appends a record with new locations for sectors. Their timestamps stay. */
     void move(long chunk, List<ValueRun> values);
 
     /**
-     * Marks unreadable sectors at this place. Returns false when the sectors have moved meanwhile.
+     * Marks unreadable sectors at this location. Returns false when the sectors have moved
+     * meanwhile.
      */
-    boolean markDamaged(long chunk, int first, int sectorCount, long place);
+    boolean markDamaged(long chunk, int first, int sectorCount, long location);
 
     /**
      * Passes all chunks, ascending and without a lock over all of them. Some may be deleted

@@ -7,7 +7,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.buffer.BufferPool;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,8 +20,8 @@ public final class SectorStore implements AutoCloseable {
 
     /**
      * After this many appended bytes a writer checks the free space of the disk again. Other
-     * processes write to the disk too, for example the nodes of a cluster on one machine. A few
-     * times this number stays below the reserve.
+     * processes write to the disk too, for example the nodes of a cluster on one state machine. A
+     * few times this number stays below the reserve.
      */
     private static final long LOOK_BYTES = 16 << 20;
 
@@ -73,8 +73,8 @@ public final class SectorStore implements AutoCloseable {
         this.identity = StoreIdentity.start(files);
         Map<Integer, Long> live = new HashMap<>();
         LiveBytes counter =
-                (place, sectors) ->
-                        live.merge(LogPosition.segment(place), (long) sectors, Long::sum);
+                (location, sectors) ->
+                        live.merge(LogPosition.segment(location), (long) sectors, Long::sum);
         index.load(counter);
         var recovery =
                 new Recovery(
@@ -102,8 +102,8 @@ public final class SectorStore implements AutoCloseable {
                     "sector {} of chunk {} is damaged in the log at {}",
                     bad.sector(),
                     Long.toUnsignedString(chunk),
-                    LogPosition.describe(bad.place()));
-            var _ = index.markDamaged(chunk, bad.sector(), 1, bad.place());
+                    LogPosition.describe(bad.location()));
+            var _ = index.markDamaged(chunk, bad.sector(), 1, bad.location());
         }
         this.compactor = new Compactor(files, log, commit, index, identity.logSeed(), pool);
         checkDiskSpace();
@@ -123,7 +123,7 @@ public final class SectorStore implements AutoCloseable {
                 "store open: {} records replayed, {} segments",
                 outcome.records(),
                 log.segments().size());
-        index.mute(identity.mute());
+        index.setNonVoting(identity.nonVoting());
         threads.start("store-maintenance", this::maintain);
     }
 
@@ -160,12 +160,12 @@ public final class SectorStore implements AutoCloseable {
      * serves no call before.
      *
      * @param node number of this node
-     * @param mute the chunks for which this store has no vote (R12)
+     * @param nonVoting the chunks for which this store has no vote (R12)
      * @param registration its number
      */
-    public void registered(int node, Muteness mute, long registration) throws IOException {
-        identity = identity.registered(files, node, mute, registration);
-        index.mute(identity.mute());
+    public void registered(int node, NonVoting nonVoting, long registration) throws IOException {
+        identity = identity.registered(files, node, nonVoting, registration);
+        index.setNonVoting(identity.nonVoting());
     }
 
     /** Position of the log's end when the store was opened. */

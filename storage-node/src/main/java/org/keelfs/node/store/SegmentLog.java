@@ -10,9 +10,9 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 
 /**
- * The files of the log. This class gives each record its place, writes batches of records and finds
- * segments. The locks of {@link GroupCommit} guard {@link #place} and writing. Any thread may find
- * segments.
+ * The files of the log. This class gives each record its location, writes batches of records and
+ * finds segments. The locks of {@link GroupCommit} guard {@link #location} and writing. Any thread
+ * may find segments.
  */
 public final class SegmentLog implements Segment.Files {
     /** Room for the headers of one write call: the longest has a run for each of 16384 sectors. */
@@ -21,8 +21,8 @@ public final class SegmentLog implements Segment.Files {
     /** Buffers of one gathering write: below Linux's limit of 1024. */
     private static final int BUFFERS_MAX = 512;
 
-    /** A force that is quicker than a change of threads and back. */
-    private static final long QUICK_FORCE_NS = 50_000;
+    /** A sync that is quicker than a change of threads and back. */
+    private static final long QUICK_SYNC_NS = 50_000;
 
     private static final ByteBuffer ZEROS = ByteBuffer.allocateDirect(RecordCodec.ALIGNMENT);
 
@@ -34,23 +34,23 @@ public final class SegmentLog implements Segment.Files {
     private final ByteBuffer headers = ByteBuffer.allocateDirect(HEADERS_BYTES);
     private final ByteBuffer[] buffers = new ByteBuffer[BUFFERS_MAX];
 
-    /** Place of the next record. */
+    /** Location of the next record. */
     private long tail;
 
     /** Buffers of the write in progress. */
     private int bufferCount;
 
-    /** Place behind the last record written. */
+    /** Location behind the last record written. */
     private long writtenEnd;
 
     /** The file of the segment that is being written. */
     private OpenSegments.@Nullable Open writing;
 
-    /** Whether the file has bytes that are written but not forced. */
-    private boolean unforced;
+    /** Whether the file has bytes that are written but not synced. */
+    private boolean unsynced;
 
-    /** Time that a force takes, smoothed. Not quick until measured. */
-    private volatile long forceNs = QUICK_FORCE_NS;
+    /** Time that a sync takes, smoothed. Not quick until measured. */
+    private volatile long syncNs = QUICK_SYNC_NS;
 
     /**
      * The next record begins a new segment.
@@ -102,8 +102,8 @@ public final class SegmentLog implements Segment.Files {
         }
     }
 
-    /** Gives the record its place at the end of the log. */
-    void place(PendingRecord entry) {
+    /** Gives the record its location at the end of the log. */
+    void location(PendingRecord entry) {
         int bytes = entry.recordBytes();
         Invariant.check(
                 bytes <= segmentBytes - RecordCodec.SEGMENT_HEADER_BYTES,
@@ -116,7 +116,7 @@ public final class SegmentLog implements Segment.Files {
         if (!segments.containsKey(number)) {
             segments.put(number, new Segment(number, this));
         }
-        entry.record().placeAt(tail, entry.headerBytes(), bytes);
+        entry.record().locationAt(tail, entry.headerBytes(), bytes);
         tail += bytes;
     }
 
@@ -148,16 +148,16 @@ public final class SegmentLog implements Segment.Files {
         return sum;
     }
 
-    /** Counts sectors at a place as live, or as dead with a negative count. */
-    public void addLive(long place, int sectorCount) {
-        var segment = segments.get(LogPosition.segment(place));
+    /** Counts sectors at a location as live, or as dead with a negative count. */
+    public void addLive(long location, int sectorCount) {
+        var segment = segments.get(LogPosition.segment(location));
         if (segment != null) {
             segment.addLiveBytes((long) sectorCount * Payload.STORED_SECTOR_BYTES);
         }
     }
 
     /** Writes a batch and makes it durable. The records carry the present durable position. */
-    void writeAndForce(List<PendingRecord> batch, long durable) throws IOException {
+    void writeAndSync(List<PendingRecord> batch, long durable) throws IOException {
         int from = 0;
         while (from < batch.size()) {
             int number = LogPosition.segment(batch.get(from).record().start());
@@ -169,28 +169,28 @@ public final class SegmentLog implements Segment.Files {
             write(number, batch.subList(from, to), durable);
             from = to;
         }
-        forceWritten();
+        syncWritten();
     }
 
-    /** Writes a record without forcing it. */
+    /** Writes a record without syncing it. */
     void writeOnly(PendingRecord entry, long durable) throws IOException {
         write(LogPosition.segment(entry.record().start()), List.of(entry), durable);
     }
 
     /** Makes everything written durable. */
-    void forceWritten() throws IOException {
-        if (unforced) {
+    void syncWritten() throws IOException {
+        if (unsynced) {
             long startNs = System.nanoTime();
-            writing().file().force();
-            long before = forceNs;
-            forceNs = before + (System.nanoTime() - startNs - before) / 8;
-            unforced = false;
+            writing().file().sync();
+            long before = syncNs;
+            syncNs = before + (System.nanoTime() - startNs - before) / 8;
+            unsynced = false;
         }
     }
 
     /** Whether the disk takes no longer than a change of threads. Any thread. */
-    boolean forcesQuickly() {
-        return forceNs < QUICK_FORCE_NS;
+    boolean syncsQuickly() {
+        return syncNs < QUICK_SYNC_NS;
     }
 
     long writtenEnd() {
@@ -204,11 +204,11 @@ public final class SegmentLog implements Segment.Files {
         }
         if (!segment.isBegun()) {
             // The first byte of a segment means that the segment before it is complete. So that one
-            // is forced first.
-            forceWritten();
+            // is synced first.
+            syncWritten();
             begin(segment);
         }
-        unforced = true;
+        unsynced = true;
         for (var entry : entries) {
             add(entry, durable);
         }
@@ -233,9 +233,9 @@ public final class SegmentLog implements Segment.Files {
         writtenEnd = LogPosition.of(segment.number(), 0);
         addHeader(start);
         flush();
-        file.file().force();
-        // Without this, a power cut may remove the file itself, whatever was forced into it.
-        files.forceDirectory();
+        file.file().sync();
+        // Without this, a power cut may remove the file itself, whatever was synced into it.
+        files.syncDirectory();
         segment.begun();
     }
 

@@ -16,7 +16,7 @@ final class SegmentScanner {
     static final int HEADERS = 64 << 10;
 
     /** A sector of a record that cannot be read. */
-    record BadSector(LogRecord record, int sector, long place) {}
+    record BadSector(LogRecord record, int sector, long location) {}
 
     private final StoreFile file;
     private final int number;
@@ -64,7 +64,7 @@ final class SegmentScanner {
         return codec.decodeHeader(LogPosition.of(number, (int) offset), bytes(offset, headerBytes));
     }
 
-    /** The first place from this offset on that looks like a record, or the file's end. */
+    /** The first location from this offset on that looks like a record, or the file's end. */
     long nextMagic(long offset) throws IOException {
         long at = offset;
         while (at + RecordCodec.HEADER_BYTES_MIN <= size) {
@@ -100,15 +100,15 @@ final class SegmentScanner {
                 continue;
             }
             int count = RunWords.count(record.runs(), i);
-            long place = RunWords.place(record.runs(), i);
-            var sectors = bytes(LogPosition.offset(place), count * Payload.STORED_SECTOR_BYTES);
+            long location = RunWords.location(record.runs(), i);
+            var sectors = bytes(LogPosition.offset(location), count * Payload.STORED_SECTOR_BYTES);
             int bad = StoredSectors.firstBad(sectors, 0);
             while (bad < count) {
                 action.accept(
                         new BadSector(
                                 record,
                                 RunWords.first(record.runs(), i) + bad,
-                                place + (long) bad * Payload.STORED_SECTOR_BYTES));
+                                location + (long) bad * Payload.STORED_SECTOR_BYTES));
                 bad = StoredSectors.firstBad(sectors, bad + 1);
             }
         }

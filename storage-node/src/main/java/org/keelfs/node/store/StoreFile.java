@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 
 /**
- * One open file of the store. Any thread may read. One thread at a time writes, forces and
+ * One open file of the store. Any thread may read. One thread at a time writes, syncs and
  * truncates.
  */
 public interface StoreFile extends Closeable {
@@ -25,7 +25,7 @@ public interface StoreFile extends Closeable {
     int read(ByteBuffer buffer, long offset) throws IOException;
 
     /** Makes the bytes durable, and the file's size where reading needs it (fdatasync). */
-    void force() throws IOException;
+    void sync() throws IOException;
 
     long size() throws IOException;
 

@@ -23,7 +23,7 @@ public interface StoreFiles {
     void rename(String from, String to) throws IOException;
 
     /** Makes creations, deletions and renames durable. */
-    void forceDirectory() throws IOException;
+    void syncDirectory() throws IOException;
 
     /** Free bytes, as the file system reports them. */
     long usableBytes() throws IOException;

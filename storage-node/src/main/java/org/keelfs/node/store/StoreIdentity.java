@@ -7,7 +7,7 @@ import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.zip.CRC32C;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.wire.MessageLimits;
 
 /**
@@ -20,22 +20,22 @@ import org.keelfs.wire.MessageLimits;
  *      0    4  magic "KLID"
  *      4    4  CRC-32C of the rest
  *      8    4  format of the whole store
- *     12    4  1 while the store knows of lost records and no mute epoch covers them
+ *     12    4  1 while the store knows of lost records and no non-voting epoch covers them
  *     16   16  identity
  *     32   16  seed of the log's checksums
- *     48    8  mute before this epoch
+ *     48    8  non-voting before this epoch
  *     56    8  where the log ended, or -1
  *     64    8  number of the last registration
  *     72    4  node number, 0 before the first registration
  *     76    4  number n of starts
- *     80   16  mute from and until these epochs
+ *     80   16  non-voting from and until these epochs
  *     96   8n  random id of each start, the oldest first
  * </pre>
  *
  * @param identity 16 random bytes, made with the store
  * @param logSeed 16 random bytes that never leave the node
  * @param logDamaged acknowledged data is lost, and the metadata server does not know it yet
- * @param mute the chunks for which the store has no vote
+ * @param nonVoting the chunks for which the store has no vote
  * @param logEnd end of the log, as the first start after the last registration found it; -1 when
  *     this start is registered. Later starts must not change it: their own records would hide that
  *     an older copy lacks some
@@ -48,7 +48,7 @@ public record StoreIdentity(
         byte[] identity,
         byte[] logSeed,
         boolean logDamaged,
-        Muteness mute,
+        NonVoting nonVoting,
         long logEnd,
         long registration,
         int node,
@@ -88,7 +88,7 @@ public record StoreIdentity(
         } else {
             before =
                     new StoreIdentity(
-                            random(), random(), false, Muteness.NONE, NO_END, 0, 0, List.of());
+                            random(), random(), false, NonVoting.NONE, NO_END, 0, 0, List.of());
         }
         var starts = new ArrayList<>(before.starts);
         if (starts.size() == STARTS_MAX) {
@@ -99,7 +99,7 @@ public record StoreIdentity(
                         before.identity,
                         before.logSeed,
                         before.logDamaged,
-                        before.mute,
+                        before.nonVoting,
                         before.logEnd,
                         before.registration,
                         before.node,
@@ -118,7 +118,7 @@ public record StoreIdentity(
                         identity,
                         logSeed,
                         logDamaged || damaged,
-                        mute,
+                        nonVoting,
                         logEnd == NO_END ? end : logEnd,
                         registration,
                         node,
@@ -129,15 +129,15 @@ public record StoreIdentity(
     /**
      * The metadata server knows this start. Saves that.
      *
-     * @param told from the server; the store never forgets where it was mute
+     * @param told from the server; the store never forgets where it was non-voting
      */
-    StoreIdentity registered(StoreFiles files, int number, Muteness told, long drawn)
+    StoreIdentity registered(StoreFiles files, int number, NonVoting told, long drawn)
             throws IOException {
         return new StoreIdentity(
                         identity,
                         logSeed,
                         false,
-                        mute.and(told),
+                        nonVoting.and(told),
                         NO_END,
                         drawn,
                         number,
@@ -182,18 +182,18 @@ public record StoreIdentity(
         byte[] identity = new byte[RANDOM_BYTES];
         byte[] seed = new byte[RANDOM_BYTES];
         in.get(identity).get(seed);
-        long muteBefore = in.getLong();
+        long nonVotingBefore = in.getLong();
         long logEnd = in.getLong();
         long registration = in.getLong();
         int node = in.getInt();
         var starts = new ArrayList<Long>();
         int startCount = in.getInt();
-        var mute = new Muteness(muteBefore, in.getLong(), in.getLong());
+        var nonVoting = new NonVoting(nonVotingBefore, in.getLong(), in.getLong());
         for (int left = startCount; left > 0; left--) {
             starts.add(in.getLong());
         }
         return new StoreIdentity(
-                identity, seed, logDamaged, mute, logEnd, registration, node, starts);
+                identity, seed, logDamaged, nonVoting, logEnd, registration, node, starts);
     }
 
     private static IOException damaged() {
@@ -207,13 +207,13 @@ public record StoreIdentity(
         var out = ByteBuffer.allocate(BYTES_MIN + 8 * starts.size()).order(ByteOrder.LITTLE_ENDIAN);
         out.putInt(MAGIC).putInt(0).putInt(FORMAT).putInt(logDamaged ? 1 : 0);
         out.put(identity).put(logSeed);
-        out.putLong(mute.before())
+        out.putLong(nonVoting.before())
                 .putLong(logEnd)
                 .putLong(registration)
                 .putInt(node)
                 .putInt(starts.size())
-                .putLong(mute.gapFrom())
-                .putLong(mute.gapUntil());
+                .putLong(nonVoting.gapFrom())
+                .putLong(nonVoting.gapUntil());
         starts.forEach(out::putLong);
         out.putInt(4, checksum(out.array()));
         out.flip();
@@ -225,10 +225,10 @@ public record StoreIdentity(
                     throw new IOException("no bytes written to '" + NEW_NAME + "'");
                 }
             }
-            file.force();
+            file.sync();
         }
         files.rename(NEW_NAME, NAME);
-        files.forceDirectory();
+        files.syncDirectory();
         return this;
     }
 

@@ -16,7 +16,7 @@ class ChunkMoverTest {
     }
 
     private static List<SectorRun> parts(StampRun... wanted) {
-        return ChunkMover.parts(List.of(wanted));
+        return ReplicaPuller.parts(List.of(wanted));
     }
 
     @Test
@@ -44,7 +44,7 @@ class ChunkMoverTest {
     @Test
     void aChunkInShortRunsNeedsFewRequests() {
         List<StampRun> wanted = IntStream.range(0, 8_192).mapToObj(i -> written(2 * i, 1)).toList();
-        List<SectorRun> parts = ChunkMover.parts(wanted);
+        List<SectorRun> parts = ReplicaPuller.parts(wanted);
         assertTrue(parts.size() <= 130, parts.size() + " requests");
         for (StampRun stamp : wanted) {
             assertEquals(1, parts.stream().filter(p -> p.contains(stamp.run())).count());

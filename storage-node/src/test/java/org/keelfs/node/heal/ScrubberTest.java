@@ -57,11 +57,11 @@ class ScrubberTest {
                                 store, index, pool, 0, directory.resolve("scrub"), (_, _) -> {})) {
             put(store, index, new SectorRun(0, 100));
             assertEquals(0, scrubber.scrubAll());
-            long place;
+            long location;
             synchronized (index.lock(CHUNK)) {
-                place = RunWords.place(index.places(CHUNK, new SectorRun(70, 1)), 0);
+                location = RunWords.location(index.locations(CHUNK, new SectorRun(70, 1)), 0);
             }
-            rot(LogPosition.offset(place) + Payload.STORED_SECTOR_BYTES / 2);
+            rot(LogPosition.offset(location) + Payload.STORED_SECTOR_BYTES / 2);
             assertEquals(1, scrubber.scrubAll());
             assertEquals(0, scrubber.scrubAll());
             assertEquals(1, scrubber.damagedSectorCount());
@@ -72,9 +72,9 @@ class ScrubberTest {
                 assertEquals(1, index.stamps(CHUNK, new SectorRun(0, 100)).size());
             }
             assertEquals(List.of(CHUNK.value()), index.unreadableChunks(10));
-            assertEquals(0, restore(store, index, new Timestamp(1, 1, 2)));
+            assertEquals(0, repairSectors(store, index, new Timestamp(1, 1, 2)));
             assertEquals(0, index.repairedSectorCount());
-            assertEquals(1, restore(store, index, new Timestamp(1, 1, 1)));
+            assertEquals(1, repairSectors(store, index, new Timestamp(1, 1, 1)));
             assertEquals(1, index.repairedSectorCount());
             assertEquals(1, index.damagedSectorCount());
             assertEquals(List.of(), index.unreadableChunks(10));
@@ -86,16 +86,16 @@ class ScrubberTest {
     }
 
     /** Values of the whole chunk arrive. Returns how many sectors needed them. */
-    private static int restore(SectorStore store, ChunkIndex index, Timestamp timestamp)
+    private static int repairSectors(SectorStore store, ChunkIndex index, Timestamp timestamp)
             throws Exception {
         var value = new ValueRun(new SectorRun(70, 1), timestamp, TestSectors.of(1, 1));
-        int restored;
+        int repaired;
         synchronized (index.lock(CHUNK)) {
             var register = new ReplicaRegister<Integer>(index);
-            restored = register.onRestore(CHUNK, List.of(value), new RecordsOnly(index));
+            repaired = register.onRepair(CHUNK, List.of(value), new RecordsOnly(index));
         }
         store.commit().awaitDurable(store.commit().appendedPosition());
-        return restored;
+        return repaired;
     }
 
     private static void put(SectorStore store, ChunkIndex index, SectorRun run) throws Exception {

@@ -13,36 +13,38 @@ class RunMapTest {
     private static final int SECTORS = 64;
 
     private final Timestamp[] stamps = new Timestamp[SECTORS];
-    private final long[] places = new long[SECTORS];
+    private final long[] locations = new long[SECTORS];
     private final boolean[] damaged = new boolean[SECTORS];
     private final RunMap map = new RunMap();
     private long live;
 
-    private void count(long place, int sectors) {
+    private void count(long location, int sectors) {
         live += sectors;
     }
 
-    private static long[] words(int first, int count, Timestamp stamp, boolean hole, long place) {
+    private static long[] words(
+            int first, int count, Timestamp stamp, boolean hole, long location) {
         long[] words = new long[RunWords.WORDS];
-        RunWords.set(words, 0, first, count, stamp, hole, place);
+        RunWords.set(words, 0, first, count, stamp, hole, location);
         return words;
     }
 
-    /** Holes have negative places in the array. */
-    private void put(int first, int count, Timestamp stamp, boolean hole, long place) {
-        map.put(words(first, count, stamp, hole, place), 0, this::count);
+    /** Holes have negative locations in the array. */
+    private void put(int first, int count, Timestamp stamp, boolean hole, long location) {
+        map.put(words(first, count, stamp, hole, location), 0, this::count);
         for (int i = 0; i < count; i++) {
             stamps[first + i] = stamp;
-            places[first + i] = hole ? -place : place + (long) i * Payload.STORED_SECTOR_BYTES;
+            locations[first + i] =
+                    hole ? -location : location + (long) i * Payload.STORED_SECTOR_BYTES;
             damaged[first + i] = false;
         }
     }
 
-    private void relocate(int first, int count, Timestamp stamp, long place) {
-        map.relocate(words(first, count, stamp, false, place), 0, this::count);
+    private void relocate(int first, int count, Timestamp stamp, long location) {
+        map.relocate(words(first, count, stamp, false, location), 0, this::count);
         for (int i = first; i < first + count; i++) {
-            if (stamp.equals(stamps[i]) && places[i] > 0) {
-                places[i] = place + (long) (i - first) * Payload.STORED_SECTOR_BYTES;
+            if (stamp.equals(stamps[i]) && locations[i] > 0) {
+                locations[i] = location + (long) (i - first) * Payload.STORED_SECTOR_BYTES;
                 damaged[i] = false;
             }
         }
@@ -63,9 +65,10 @@ class RunMapTest {
                 assertEquals(damaged[sector], RunWords.isDamaged(map.words(), run), context);
                 long[] one = new long[RunWords.WORDS];
                 RunMap.cut(map.words(), run, sector, sector + 1, one, 0);
-                long place = RunWords.place(one, 0);
-                assertEquals(places[sector], RunWords.isHole(one, 0) ? -place : place, context);
-                expectedLive += places[sector] > 0 && !damaged[sector] ? 1 : 0;
+                long location = RunWords.location(one, 0);
+                assertEquals(
+                        locations[sector], RunWords.isHole(one, 0) ? -location : location, context);
+                expectedLive += locations[sector] > 0 && !damaged[sector] ? 1 : 0;
             }
         }
         assertEquals(expectedLive, live, context);
@@ -78,7 +81,7 @@ class RunMapTest {
             int first = random.nextInt(SECTORS);
             int count = 1 + random.nextInt(Math.min(16, SECTORS - first));
             var stamp = new Timestamp(1, 1L + random.nextInt(3), 1);
-            long place = (1L + random.nextInt(1000)) << 20;
+            long location = (1L + random.nextInt(1000)) << 20;
             switch (random.nextInt(6)) {
                 case 0 -> {
                     map.remove(first, first + count, this::count);
@@ -86,15 +89,15 @@ class RunMapTest {
                         stamps[i] = null;
                     }
                 }
-                case 1 -> relocate(first, count, stamp, place);
+                case 1 -> relocate(first, count, stamp, location);
                 case 2 -> {
-                    if (stamps[first] != null && places[first] > 0) {
-                        map.markDamaged(first, 1, places[first], this::count);
+                    if (stamps[first] != null && locations[first] > 0) {
+                        map.markDamaged(first, 1, locations[first], this::count);
                         damaged[first] = true;
                     }
                 }
-                case 3 -> put(first, count, stamp, true, place);
-                default -> put(first, count, stamp, false, place);
+                case 3 -> put(first, count, stamp, true, location);
+                default -> put(first, count, stamp, false, location);
             }
             check("step " + step);
         }
@@ -110,8 +113,8 @@ class RunMapTest {
         var stamp = new Timestamp(1, 100, 1);
         long record = 1L << 40;
         for (int i = 0; i < 16; i++) {
-            long place = record + 16L * i * Payload.STORED_SECTOR_BYTES;
-            map.put(words(i * 16, 16, stamp, false, place), 0, this::count);
+            long location = record + 16L * i * Payload.STORED_SECTOR_BYTES;
+            map.put(words(i * 16, 16, stamp, false, location), 0, this::count);
         }
         assertEquals(64, map.count());
     }

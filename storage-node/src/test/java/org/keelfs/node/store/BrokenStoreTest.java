@@ -20,8 +20,8 @@ import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.commons.support.ReflectionSupport;
 
 /**
- * Stores that are broken on purpose. Each is the product's source with one place changed, and one
- * test of the store must fail on it.
+ * Stores that are broken on purpose. Each is the product's source with one location changed, and
+ * one test of the store must fail on it.
  */
 @Timeout(120)
 final class BrokenStoreTest {
@@ -36,10 +36,10 @@ final class BrokenStoreTest {
     enum Variant {
         FAILED_FSYNC_RETRIED(
                 "store/SegmentLog",
-                "writing().file().force();\n            long before",
-                "try { writing().file().force(); } catch (IOException e) { return; } long before",
+                "writing().file().sync();\n            long before",
+                "try { writing().file().sync(); } catch (IOException e) { return; } long before",
                 RecoveryTest.class,
-                "aFailedForceEndsTheStoreAndIsNotTriedAgain"),
+                "aFailedSyncEndsTheStoreAndIsNotTriedAgain"),
         DAMAGE_TAKEN_FOR_A_TORN_TAIL(
                 "store/Recovery",
                 "bad[i] >= proven",
@@ -93,8 +93,8 @@ final class BrokenStoreTest {
     private void run(Variant variant, String replacement) throws Exception {
         URL[] classes = {
             compile(variant, replacement).toUri().toURL(),
-            placeOf(Recovery.class),
-            placeOf(getClass())
+            locationOf(Recovery.class),
+            locationOf(getClass())
         };
         try (var loader = new URLClassLoader(classes, new WithoutNode())) {
             Class<?> type = loader.loadClass(variant.testClass.getName());
@@ -109,7 +109,7 @@ final class BrokenStoreTest {
         }
     }
 
-    private static URL placeOf(Class<?> type) {
+    private static URL locationOf(Class<?> type) {
         return type.getProtectionDomain().getCodeSource().getLocation();
     }
 

@@ -50,7 +50,7 @@ class DamageFoundAtStartTest {
         Path before = Files.createDirectories(directory.resolve("before"));
         Path after = Files.createDirectories(directory.resolve("after"));
         MemoryFiles left;
-        long place;
+        long location;
         var pool = new BufferPool("test", 8 << 20);
         var index = new ChunkIndex(before, 1 << 20, 1 << 20);
         try (var store =
@@ -58,15 +58,15 @@ class DamageFoundAtStartTest {
             store.commit().awaitDurable(append(index, 0, 1));
             store.commit().awaitDurable(append(index, 10, 2)); // proves that the first is durable
             synchronized (index.lock(CHUNK)) {
-                place = RunWords.place(index.places(CHUNK, new SectorRun(1, 1)), 0);
+                location = RunWords.location(index.locations(CHUNK, new SectorRun(1, 1)), 0);
             }
             left = files.copy(); // what kill -9 leaves
             copy(before, after);
         }
         // One sector rots.
-        String name = Segment.name(LogPosition.segment(place));
+        String name = Segment.name(LogPosition.segment(location));
         byte[] bytes = left.bytes(name);
-        bytes[LogPosition.offset(place) + 100] ^= 1;
+        bytes[LogPosition.offset(location) + 100] ^= 1;
         left.put(name, bytes);
 
         var again = new ChunkIndex(after, 1 << 20, 1 << 20);

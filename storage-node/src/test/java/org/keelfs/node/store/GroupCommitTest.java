@@ -14,7 +14,7 @@ final class GroupCommitTest {
     @Test
     void aCallerThatIsAloneCommitsItselfWhenTheDiskIsQuick() throws Exception {
         var files = new MemoryFiles();
-        files.forcesAtOnce = true;
+        files.syncsAtOnce = true;
         try (var log = new TestLog(files)) {
             int own = 0;
             for (int i = 0; i < TRIES && own < 100; i++) {
@@ -25,9 +25,9 @@ final class GroupCommitTest {
     }
 
     @Test
-    void theCommitterForcesASlowDisk() throws Exception {
+    void theCommitterSyncsASlowDisk() throws Exception {
         var files = new MemoryFiles();
-        files.forceMs = 1;
+        files.syncMs = 1;
         try (var log = new TestLog(files)) {
             for (int i = 0; i < 20; i++) {
                 assertEquals("store-committer", committerOf(log, i).getName());

@@ -18,7 +18,7 @@ import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.register.Digest;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaState.Status;
@@ -49,8 +49,8 @@ class LiveSegmentTest {
         public void start(GroupCommit commit, LiveBytes live) {
             index.start(
                     commit,
-                    (place, sectors) -> {
-                        live.add(place, sectors);
+                    (location, sectors) -> {
+                        live.add(location, sectors);
                         if (sectors < 0 && Thread.currentThread().equals(stopped)) {
                             stopped = null;
                             inside = true;
@@ -107,8 +107,8 @@ class LiveSegmentTest {
         }
 
         @Override
-        public void mute(Muteness mute) {
-            index.mute(mute);
+        public void setNonVoting(NonVoting nonVoting) {
+            index.setNonVoting(nonVoting);
         }
 
         @Override
@@ -122,8 +122,8 @@ class LiveSegmentTest {
         }
 
         @Override
-        public boolean markDamaged(long chunk, int first, int sectorCount, long place) {
-            return index.markDamaged(chunk, first, sectorCount, place);
+        public boolean markDamaged(long chunk, int first, int sectorCount, long location) {
+            return index.markDamaged(chunk, first, sectorCount, location);
         }
 
         @Override
@@ -169,7 +169,7 @@ class LiveSegmentTest {
                 new SectorStore(files, slow, OPTIONS, pool, TestLog::startThread, _ -> {})) {
             // One run of 50 sectors fills most of a segment, so that it is not compacted.
             append(store, index, CHUNK, put(CHUNK, 0, 50, 1));
-            int segment = LogPosition.segment(RunWords.place(places(index), 0));
+            int segment = LogPosition.segment(RunWords.location(locations(index), 0));
             // The log goes on in later segments.
             long counter = 2;
             while (LogPosition.segment(store.commit().appendedPosition()) < segment + 2) {
@@ -183,18 +183,18 @@ class LiveSegmentTest {
                 append(store, index, CHUNK, put(CHUNK, 10 + i % 30, 1, counter++));
             }
 
-            long[] words = places(index);
+            long[] words = locations(index);
             assertTrue(words.length > 0);
             assertFalse(RunWords.isDamaged(words, 0));
-            live = Segment.name(LogPosition.segment(RunWords.place(words, 0)));
+            live = Segment.name(LogPosition.segment(RunWords.location(words, 0)));
         }
         assertTrue(files.list().contains(live), "49 acknowledged sectors are in " + live);
         pool.close();
     }
 
-    private static long[] places(ChunkIndex index) {
+    private static long[] locations(ChunkIndex index) {
         synchronized (index.lock(CHUNK)) {
-            return index.places(CHUNK, new SectorRun(0, 100));
+            return index.locations(CHUNK, new SectorRun(0, 100));
         }
     }
 }

@@ -13,26 +13,26 @@ import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A disk in memory that can fail and lose what was not forced. Thread-safe: one lock. A crash keeps
- * forced bytes and any part of the others, in blocks; after it the old object refuses everything.
+ * A disk in memory that can fail and lose what was not synced. Thread-safe: one lock. A crash keeps
+ * synced bytes and any part of the others, in blocks; after it the old object refuses everything.
  */
 final class MemoryFiles implements StoreFiles {
     private static final int BLOCK = 512;
 
     private static final class Content {
         byte[] bytes = new byte[0];
-        byte[] forced = new byte[0];
+        byte[] synced = new byte[0];
 
         Content copy() {
             var copy = new Content();
             copy.bytes = bytes.clone();
-            copy.forced = bytes.clone();
+            copy.synced = bytes.clone();
             return copy;
         }
     }
 
     private final TreeMap<String, Content> files = new TreeMap<>();
-    private TreeMap<String, Content> forcedNames = new TreeMap<>();
+    private TreeMap<String, Content> syncedNames = new TreeMap<>();
     private boolean dead;
 
     /** Bytes that writes may still take before they fail; negative: no limit. */
@@ -41,14 +41,14 @@ final class MemoryFiles implements StoreFiles {
     /** Bytes that a write call takes at most, so that all writes are short. */
     long writeMax = Long.MAX_VALUE;
 
-    /** Calls of force until one fails; negative: none does. */
-    int forcesLeft = -1;
+    /** Calls of sync until one fails; negative: none does. */
+    int syncsLeft = -1;
 
-    /** Time that a force takes at least. */
-    volatile int forceMs;
+    /** Time that a sync takes at least. */
+    volatile int syncMs;
 
-    /** A force copies nothing and takes no time. Such a disk cannot crash. */
-    volatile boolean forcesAtOnce;
+    /** A sync copies nothing and takes no time. Such a disk cannot crash. */
+    volatile boolean syncsAtOnce;
 
     /** What the file system says is free. */
     volatile long usable = 1L << 40;
@@ -67,36 +67,36 @@ final class MemoryFiles implements StoreFiles {
     /** Handles that are open. */
     private int open;
 
-    /** What a power cut leaves: forced bytes, and others as the dice say. */
+    /** What a power cut leaves: synced bytes, and others as the dice say. */
     synchronized MemoryFiles crash(Random random) {
         dead = true;
         var after = new MemoryFiles();
         double kept = random.nextInt(3) / 2.0;
-        for (var name : forcedNames.keySet()) {
-            var content = forcedNames.get(name);
+        for (var name : syncedNames.keySet()) {
+            var content = syncedNames.get(name);
             var left = new Content();
             int size =
-                    content.forced.length
-                            + (content.bytes.length > content.forced.length
+                    content.synced.length
+                            + (content.bytes.length > content.synced.length
                                     ? random.nextInt(
-                                            content.bytes.length - content.forced.length + 1)
+                                            content.bytes.length - content.synced.length + 1)
                                     : 0);
-            left.bytes = Arrays.copyOf(content.forced, size);
+            left.bytes = Arrays.copyOf(content.synced, size);
             for (int at = 0; at < size; at += BLOCK) {
                 int end = Math.min(size, at + BLOCK);
-                if (end > content.forced.length && random.nextDouble() < kept) {
-                    int from = Math.max(at, content.forced.length);
+                if (end > content.synced.length && random.nextDouble() < kept) {
+                    int from = Math.max(at, content.synced.length);
                     System.arraycopy(content.bytes, from, left.bytes, from, end - from);
                 }
             }
-            left.forced = left.bytes.clone();
+            left.synced = left.bytes.clone();
             after.files.put(name, left);
         }
-        after.forcedNames = new TreeMap<>(after.files);
+        after.syncedNames = new TreeMap<>(after.files);
         return after;
     }
 
-    /** The same files as they are, forced or not: what kill -9 leaves. */
+    /** The same files as they are, synced or not: what kill -9 leaves. */
     synchronized MemoryFiles kill() {
         dead = true;
         return copy();
@@ -106,7 +106,7 @@ final class MemoryFiles implements StoreFiles {
     synchronized MemoryFiles copy() {
         var copy = new MemoryFiles();
         files.forEach((name, content) -> copy.files.put(name, content.copy()));
-        copy.forcedNames = new TreeMap<>(copy.files);
+        copy.syncedNames = new TreeMap<>(copy.files);
         return copy;
     }
 
@@ -117,14 +117,14 @@ final class MemoryFiles implements StoreFiles {
     synchronized void put(String name, byte[] bytes) {
         var content = new Content();
         content.bytes = bytes.clone();
-        content.forced = bytes.clone();
+        content.synced = bytes.clone();
         files.put(name, content);
-        forcedNames.put(name, content);
+        syncedNames.put(name, content);
     }
 
     private void checkAlive() throws IOException {
         if (dead) {
-            throw new IOException("the machine is off");
+            throw new IOException("the state machine is off");
         }
     }
 
@@ -177,9 +177,9 @@ final class MemoryFiles implements StoreFiles {
     }
 
     @Override
-    public synchronized void forceDirectory() throws IOException {
+    public synchronized void syncDirectory() throws IOException {
         checkAlive();
-        forcedNames = new TreeMap<>(files);
+        syncedNames = new TreeMap<>(files);
     }
 
     @Override
@@ -198,7 +198,7 @@ final class MemoryFiles implements StoreFiles {
         checkAlive();
         var content = files.get(name);
         Arrays.fill(content.bytes, (int) offset, (int) (offset + length), (byte) 0);
-        Arrays.fill(content.forced, (int) offset, (int) (offset + length), (byte) 0);
+        Arrays.fill(content.synced, (int) offset, (int) (offset + length), (byte) 0);
         punched++;
     }
 
@@ -263,18 +263,18 @@ final class MemoryFiles implements StoreFiles {
         }
 
         @Override
-        public void force() throws IOException {
-            if (forcesAtOnce) {
+        public void sync() throws IOException {
+            if (syncsAtOnce) {
                 return;
             }
-            LockSupport.parkNanos(forceMs * 1_000_000L);
+            LockSupport.parkNanos(syncMs * 1_000_000L);
             synchronized (MemoryFiles.this) {
                 checkAlive();
-                if (forcesLeft == 0) {
+                if (syncsLeft == 0) {
                     throw new IOException("Input/output error");
                 }
-                forcesLeft--;
-                content.forced = content.bytes.clone();
+                syncsLeft--;
+                content.synced = content.bytes.clone();
             }
         }
 

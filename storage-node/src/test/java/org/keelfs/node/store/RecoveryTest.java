@@ -23,7 +23,7 @@ class RecoveryTest {
     /** Enough to have holes, several runs, and records without sectors among them. */
     private static final int RECORDS = 4;
 
-    /** Not a divisor of anything: a second recovery is tried at places of all kinds. */
+    /** Not a divisor of anything: a second recovery is tried at locations of all kinds. */
     private static final int AGAIN_EVERY = 37;
 
     private static final String FIRST_SEGMENT = Segment.name(1);
@@ -124,14 +124,14 @@ class RecoveryTest {
         assertFalse(outcome.damaged(), context);
         assertEquals(all.stream().filter(each -> !isMark(each)).count(), replayed.size(), context);
         if (at < data) {
-            int place = LogPosition.offset(hit.start()) + RecordCodec.headerBytes(hit);
-            int sector = (at - place) / Payload.STORED_SECTOR_BYTES;
+            int location = LogPosition.offset(hit.start()) + RecordCodec.headerBytes(hit);
+            int sector = (at - location) / Payload.STORED_SECTOR_BYTES;
             var bad = outcome.badSectors().getFirst();
             assertEquals(1, outcome.badSectors().size(), context);
             assertEquals(hit.start(), bad.record().start(), context);
             assertEquals(
-                    place + sector * Payload.STORED_SECTOR_BYTES,
-                    LogPosition.offset(bad.place()),
+                    location + sector * Payload.STORED_SECTOR_BYTES,
+                    LogPosition.offset(bad.location()),
                     context);
         }
     }
@@ -183,11 +183,11 @@ class RecoveryTest {
     }
 
     @Test
-    void aFailedForceEndsTheStoreAndIsNotTriedAgain() throws Exception {
+    void aFailedSyncEndsTheStoreAndIsNotTriedAgain() throws Exception {
         var files = new MemoryFiles();
         try (var log = new TestLog(files)) {
             log.commit.awaitDurable(log.append(0));
-            files.forcesLeft = 0;
+            files.syncsLeft = 0;
             var ran = new AtomicInteger();
             assertThrows(
                     StoreFailedException.class,
@@ -195,7 +195,7 @@ class RecoveryTest {
                         log.commit.onDurable(log.append(1), ran::incrementAndGet);
                         log.commit.awaitDurable(log.commit.appendedPosition());
                     });
-            files.forcesLeft = -1;
+            files.syncsLeft = -1;
             await().pollDelay(Duration.ZERO).until(() -> log.failure.get() != null);
             assertThrows(StoreFailedException.class, () -> log.append(2));
             assertEquals(0, ran.get());

@@ -29,7 +29,7 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.register.Digest;
 import org.keelfs.register.MemoryReplicaTable;
-import org.keelfs.register.Muteness;
+import org.keelfs.register.NonVoting;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaState.Status;
@@ -117,7 +117,7 @@ class SectorStoreTest {
 
         private void checkValue(ChunkId chunk, ValueRun value, String context)
                 throws IOException, InterruptedException {
-            long[] words = index.places(chunk, value.run());
+            long[] words = index.locations(chunk, value.run());
             assertEquals(value.isHole(), RunWords.isHole(words, 0), context);
             if (value.isHole()) {
                 return;
@@ -125,11 +125,11 @@ class SectorStoreTest {
             assertFalse(RunWords.isDamaged(words, 0), context);
             // Compaction may have moved it this moment.
             store.commit().awaitDurable(index.position(chunk, value.run()));
-            long place = RunWords.place(words, 0);
+            long location = RunWords.location(words, 0);
             var bytes = java.nio.ByteBuffer.allocate(TestSectors.bytes(value.payload()).length);
             store.log()
-                    .segment(LogPosition.segment(place))
-                    .readFully(bytes, LogPosition.offset(place));
+                    .segment(LogPosition.segment(location))
+                    .readFully(bytes, LogPosition.offset(location));
             assertArrayEquals(TestSectors.bytes(value.payload()), bytes.array(), context);
         }
 
@@ -207,7 +207,7 @@ class SectorStoreTest {
         return values;
     }
 
-    /** The floor only rises: the machine appends no other. */
+    /** The floor only rises: the state machine appends no other. */
     private static boolean isSensible(ReplicaRecord record, MemoryReplicaTable model) {
         return switch (record) {
             case ReplicaRecord.Floor floor -> floor.epoch() > model.floor();
@@ -450,9 +450,9 @@ class SectorStoreTest {
                 assertEquals(1, life.index.state(chunk).promised());
             }
             assertEquals(List.of(2L), life.index.damagedChunks(10));
-            life.store.registered(7, new Muteness(50, 60, 70), 1);
+            life.store.registered(7, new NonVoting(50, 60, 70), 1);
             assertFalse(life.store.identity().logDamaged());
-            assertEquals(new Muteness(50, 60, 70), life.index.muteness());
+            assertEquals(new NonVoting(50, 60, 70), life.index.nonVoting());
         }
     }
 
@@ -462,7 +462,7 @@ class SectorStoreTest {
         var history = new ArrayList<Logged>();
         long end;
         try (var life = new Life(files, history)) {
-            life.store.registered(7, Muteness.NONE, 1);
+            life.store.registered(7, NonVoting.NONE, 1);
             life.store.commit().awaitDurable(life.append(put(1, 0, 3, 1), history));
             end = life.store.logEnd();
             assertTrue(end >= history.getLast().position());
@@ -478,7 +478,7 @@ class SectorStoreTest {
             }
         }
         try (var life = new Life(files, history)) {
-            life.store.registered(7, Muteness.NONE, 1);
+            life.store.registered(7, NonVoting.NONE, 1);
             assertTrue(life.store.logEnd() > found);
             assertEquals(1, life.store.identity().starts().size());
         }

@@ -112,7 +112,7 @@ public enum Mutant {
     READS_FROM_A_REPLICA_THAT_MISSED(
             () -> new ClientMutants.WithSession(ClientMutants.ReadsFromAny::new), Mutant::alone),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
-    REPLICA_LEFT_BEHIND(ServerMutants.MendsMajority::new, Mutant::losses),
+    REPLICA_LEFT_BEHIND(ServerMutants.HealsMajority::new, Mutant::losses),
     INSTALL_HALF_APPLIED(
             NodeMutants.InstallHalfApplied::new,
             o -> {

@@ -137,7 +137,7 @@ final class NodeMutants {
         public <R> ReplicaRegister<R> replica(ReplicaTable table) {
             return new ReplicaRegister<>(table) {
                 @Override
-                protected boolean isMute(Membership membership) {
+                protected boolean isNonVoting(Membership membership) {
                     return false;
                 }
             };

@@ -133,8 +133,8 @@ final class ServerMutants {
         }
     }
 
-    /** Replicas are mended only as far as a majority needs it. */
-    static final class MendsMajority extends SimRules {
+    /** Replicas are healed only as far as a majority needs it. */
+    static final class HealsMajority extends SimRules {
         @Override
         public SealRound seal(SealPlan plan) {
             return new SealRound(

@@ -37,8 +37,8 @@ import org.slf4j.LoggerFactory;
  * ReplicaRegister#onCopy} do the work of STAGEs and an INSTALL. After a crash the next request
  * begins the copy again. Any thread; the executor copies.
  */
-public final class ChunkCopier {
-    private static final Logger LOG = LoggerFactory.getLogger(ChunkCopier.class);
+public final class CopyOnWrite {
+    private static final Logger LOG = LoggerFactory.getLogger(CopyOnWrite.class);
 
     /** Sectors of one STAGE: a record of 1 MiB, like the writes of clients. */
     private static final int STEP_SECTORS = 256;
@@ -85,7 +85,7 @@ public final class ChunkCopier {
      * @param executor runs one copy after another
      * @param onFatal called for bugs: the process has to halt
      */
-    public ChunkCopier(
+    public CopyOnWrite(
             SectorStore store,
             ChunkIndex index,
             BufferPool pool,

@@ -7,29 +7,29 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Several machines on one switch: each has a host name, an address and ports of its own. They share
- * the files of this machine. Needs root, iproute2 and util-linux. Used by one thread at a time.
+ * Several hosts on one switch: each has a host name, an address and ports of its own. They share
+ * the files of this host. Needs root, iproute2 and util-linux. Used by one thread at a time.
  *
- * <p>Machine K is at 198.19.N.K, from the range that RFC 2544 reserves for tests. N is part of the
+ * <p>Host K is at 198.19.N.K, from the range that RFC 2544 reserves for tests. N is part of the
  * names of the network namespaces, so two runs never take the same number.
  */
-public final class MachineRoom implements AutoCloseable {
+public final class HostNamespaces implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String PREFIX = "keelfs-room-";
     private static final Path ROOT = Path.of("/");
 
     private final int number;
     private final int count;
-    private final Thread atExit = new Thread(this::takeAway, "machine-room-at-exit");
+    private final Thread atExit = new Thread(this::takeAway, "host-room-at-exit");
 
-    private MachineRoom(int number, int count) {
+    private HostNamespaces(int number, int count) {
         this.number = number;
         this.count = count;
     }
 
-    /** Makes the machines, with all links up. */
-    public static MachineRoom make(int count) throws IOException {
-        MachineRoom room = new MachineRoom(FarNetwork.reserve(PREFIX), count);
+    /** Makes the hosts, with all links up. */
+    public static HostNamespaces make(int count) throws IOException {
+        HostNamespaces room = new HostNamespaces(FarNetwork.reserve(PREFIX), count);
         Runtime.getRuntime().addShutdownHook(room.atExit);
         try {
             room.connect();
@@ -59,16 +59,16 @@ public final class MachineRoom implements AutoCloseable {
                 .orThrow();
     }
 
-    /** First words of a command that runs on a machine, from 1. */
-    public List<String> enter(int machine) {
+    /** First words of a command that runs on a host, from 1. */
+    public List<String> enter(int host) {
         return List.of(
                 "nsenter",
-                "--net=/var/run/netns/" + PREFIX + number + "-" + machine,
+                "--net=/var/run/netns/" + PREFIX + number + "-" + host,
                 "unshare",
                 "--uts",
                 "sh",
                 "-c",
-                "hostname machine" + machine + " && exec \"$@\"",
+                "hostname host" + host + " && exec \"$@\"",
                 "sh");
     }
 

@@ -20,7 +20,7 @@ import org.keelfs.model.InodeId;
  * the kernel ignores the size in each answer to GETATTR, and Linux 7.3 shows its own size to
  * stat(2). So these answers wait for the truncation (docs/decisions/0024). Thread-safe.
  */
-public final class Truncations {
+public final class TruncateBarrier {
     /**
      * The kernel ends a truncation when the program has taken the answer. That takes up to this
      * long.
@@ -45,7 +45,7 @@ public final class Truncations {
     /**
      * @param deadlines at which a waiting call gets EIO
      */
-    public Truncations(Deadlines deadlines) {
+    public TruncateBarrier(Deadlines deadlines) {
         this.deadlines = deadlines;
     }
 

@@ -5,9 +5,9 @@ package org.keelfs.model;
  *
  * @param index 0 for the first chunk of the file
  */
-public record Place(InodeId inode, long index) implements Comparable<Place> {
+public record ChunkPosition(InodeId inode, long index) implements Comparable<ChunkPosition> {
     @Override
-    public int compareTo(Place other) {
+    public int compareTo(ChunkPosition other) {
         int files = Long.compare(inode.value(), other.inode.value());
         return files != 0 ? files : Long.compare(index, other.index);
     }

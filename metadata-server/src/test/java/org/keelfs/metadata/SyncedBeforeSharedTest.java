@@ -15,11 +15,11 @@ import org.keelfs.wire.proto.MetadataProto.Recall;
 
 /**
  * After a power cut the mounts send their commands again, in any order. So no mount may depend on
- * an unforced command of another one.
+ * an unsynced command of another one.
  */
 @Timeout(60)
-class ForcedBeforeSharedTest {
-    /** The server also forces by time, which may hit one or two rounds. */
+class SyncedBeforeSharedTest {
+    /** The server also syncs by time, which may hit one or two rounds. */
     private static final int ROUNDS = 10;
 
     @AutoClose private TestServer server;
@@ -35,17 +35,17 @@ class ForcedBeforeSharedTest {
 
     /**
      * The first mount removes a name, and then {@code next} uses this name. Counts the removals
-     * that are forced by then.
+     * that are synced by then.
      */
-    private int forcedAfter(Consumer<String> next) {
-        int forced = 0;
+    private int syncedAfter(Consumer<String> next) {
+        int synced = 0;
         for (int i = 0; i < ROUNDS; i++) {
             assertEquals(0, a.create(a.root, "f").getErrno());
             long removal = a.submit(TestServer.unlinkCommand(a.root, "f")).getPosition();
             next.accept("f");
-            forced += b.renew(false).getForcedPosition() >= removal ? 1 : 0;
+            synced += b.renew(false).getSyncedPosition() >= removal ? 1 : 0;
         }
-        return forced;
+        return synced;
     }
 
     private static void lookAndLeave(TestServer.Mount mount, String name) {
@@ -56,30 +56,30 @@ class ForcedBeforeSharedTest {
     }
 
     @Test
-    void anotherMountSeesOnlyForcedChanges() {
-        assertEquals(ROUNDS, forcedAfter(name -> lookAndLeave(b, name)));
+    void anotherMountSeesOnlySyncedChanges() {
+        assertEquals(ROUNDS, syncedAfter(name -> lookAndLeave(b, name)));
     }
 
     @Test
-    void anotherMountsCommandFollowsOnlyForcedChanges() {
-        assertEquals(ROUNDS, forcedAfter(name -> b.submit(TestServer.unlinkCommand(b.root, name))));
+    void anotherMountsCommandFollowsOnlySyncedChanges() {
+        assertEquals(ROUNDS, syncedAfter(name -> b.submit(TestServer.unlinkCommand(b.root, name))));
     }
 
     @Test
     void aMountAloneWaitsForNoDisk() {
-        assertTrue(forcedAfter(name -> lookAndLeave(a, name)) < ROUNDS);
+        assertTrue(syncedAfter(name -> lookAndLeave(a, name)) < ROUNDS);
     }
 
     /** Otherwise another mount's removal could be sent again first, and end the open file. */
     @Test
-    void aPinForARecallIsForced() {
+    void aPinForARecallIsSynced() {
         for (int i = 0; i < ROUNDS; i++) {
             var pin = Command.newBuilder();
             pin.getPinBuilder()
                     .setInode(a.create(a.root, "f" + i).getInode().getInode())
                     .setPinned(true);
             var reply = a.submit(pin);
-            assertTrue(reply.getForcedPosition() >= reply.getPosition());
+            assertTrue(reply.getSyncedPosition() >= reply.getPosition());
         }
     }
 }

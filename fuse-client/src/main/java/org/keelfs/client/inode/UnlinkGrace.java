@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
  * mount may have seen it, or when an open(2) has just come too late: the name may be created again.
  * Guarded by itself.
  */
-public final class KeptFiles {
-    private static final Logger LOG = LoggerFactory.getLogger(KeptFiles.class);
+public final class UnlinkGrace {
+    private static final Logger LOG = LoggerFactory.getLogger(UnlinkGrace.class);
 
     /**
      * Far longer than the time from a lookup to its open(2). Shorter than dirty bytes wait, so the
@@ -36,7 +36,7 @@ public final class KeptFiles {
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
     private volatile long missedNs = System.nanoTime() - KEPT_NS;
 
-    public KeptFiles(FileStates states, Pins pins) {
+    public UnlinkGrace(FileStates states, Pins pins) {
         this.states = states;
         this.pins = pins;
     }

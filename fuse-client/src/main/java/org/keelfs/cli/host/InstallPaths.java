@@ -4,8 +4,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the files of a cluster are on this machine. {@code scripts/up} and {@code --dir} keep them
- * in one directory. The installed package has them where Debian wants them.
+ * Where the files of a cluster are on this host. {@code scripts/up} and {@code --dir} keep them in
+ * one directory. The installed package has them where Debian wants them.
  *
  * @param conf configuration files
  * @param pki certificates and keys
@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param data stores, and the identities of mounts
  * @param log of parts that run without systemd
  */
-public record Places(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
+public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
     private static final Path ETC = Path.of("/etc/keelfs");
     private static final Path VAR = Path.of("/var/lib/keelfs");
 
@@ -25,9 +25,9 @@ public record Places(Path conf, Path pki, Path nodePki, Path secret, Path data, 
      * @param dir the directory that has everything; null: the places of the package, or {@code run}
      *     in a checkout
      */
-    public static Places of(@Nullable Path dir) {
+    public static InstallPaths of(@Nullable Path dir) {
         if (dir == null && INSTALLED) {
-            return new Places(
+            return new InstallPaths(
                     ETC,
                     VAR.resolve("pki"),
                     Path.of("/var/lib/keelfs-node"),
@@ -36,7 +36,7 @@ public record Places(Path conf, Path pki, Path nodePki, Path secret, Path data, 
                     Path.of("/var/log/keelfs"));
         }
         Path all = (dir == null ? Path.of("run") : dir).toAbsolutePath().normalize();
-        return new Places(
+        return new InstallPaths(
                 all.resolve("conf"),
                 all.resolve("pki"),
                 all.resolve("node-pki"),

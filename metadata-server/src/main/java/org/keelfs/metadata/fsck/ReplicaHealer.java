@@ -11,11 +11,11 @@ import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 
 /** Orders repairs of bad replicas, and checks the result. Confined to the check's thread. */
-final class ReplicaMender {
-    /** Chunks that are mended at a time. */
-    private static final int MENDED_MAX = 8;
+final class ReplicaHealer {
+    /** Chunks that are healed at a time. */
+    private static final int HEALED_MAX = 8;
 
-    /** Rounds in which no chunk gets better, until the mender gives up. */
+    /** Rounds in which no chunk gets better, until the healer gives up. */
     private static final int IDLE_ROUNDS_MAX = 3;
 
     private final Fsck.Parts parts;
@@ -23,10 +23,10 @@ final class ReplicaMender {
     private final ReplicaRepair repair;
     private final TableCheck.Steps steps;
 
-    /** The result of the last attempt to mend each chunk. */
+    /** The result of the last attempt to heal each chunk. */
     private final Map<ChunkId, String> notes = new HashMap<>();
 
-    ReplicaMender(
+    ReplicaHealer(
             Fsck.Parts parts, ReplicaCheck check, ReplicaRepair repair, TableCheck.Steps steps) {
         this.parts = parts;
         this.check = check;
@@ -35,14 +35,14 @@ final class ReplicaMender {
     }
 
     /** Returns the verdicts that remain. The healer may repair the same chunks meanwhile. */
-    List<Verdict> mend(List<Verdict> found) throws InterruptedException {
+    List<Verdict> heal(List<Verdict> found) throws InterruptedException {
         List<Verdict> left = found;
         int idle = 0;
         while (idle < IDLE_ROUNDS_MAX && left.stream().anyMatch(repair::isPossible)) {
             steps.begin("repair of replicas", left.size());
-            for (int at = 0; at < left.size(); at += MENDED_MAX) {
-                List<Verdict> next = left.subList(at, Math.min(at + MENDED_MAX, left.size()));
-                mendAtOnce(next.stream().filter(repair::isPossible).toList());
+            for (int at = 0; at < left.size(); at += HEALED_MAX) {
+                List<Verdict> next = left.subList(at, Math.min(at + HEALED_MAX, left.size()));
+                healAtOnce(next.stream().filter(repair::isPossible).toList());
                 steps.onRows(next.size());
             }
             List<Verdict> now = check.confirm(left);
@@ -57,8 +57,8 @@ final class ReplicaMender {
         return notes.getOrDefault(verdict.row().id(), "");
     }
 
-    private void mendAtOnce(List<Verdict> verdicts) {
-        List<CompletableFuture<Long>> repairs = verdicts.stream().map(this::mend).toList();
+    private void healAtOnce(List<Verdict> verdicts) {
+        List<CompletableFuture<Long>> repairs = verdicts.stream().map(this::heal).toList();
         for (int i = 0; i < repairs.size(); i++) {
             Verdict verdict = verdicts.get(i);
             String note = "";
@@ -77,16 +77,16 @@ final class ReplicaMender {
         }
     }
 
-    private CompletableFuture<Long> mend(Verdict verdict) {
+    private CompletableFuture<Long> heal(Verdict verdict) {
         NodeTable nodes = parts.nodes();
         return CompletableFuture.supplyAsync(
                         () -> {
                             long nowNs = parts.clock().nanoTime();
                             return ReplicaRepair.plan(
-                                    verdict, nodes.places(nowNs), nodes.candidates(nowNs));
+                                    verdict, nodes.allNodes(nowNs), nodes.candidates(nowNs));
                         },
                         parts.executor())
                 .thenComposeAsync(
-                        reseal -> parts.healer().mend(verdict.row(), reseal), parts.executor());
+                        reseal -> parts.healer().heal(verdict.row(), reseal), parts.executor());
     }
 }

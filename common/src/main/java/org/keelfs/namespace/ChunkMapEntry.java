@@ -3,8 +3,8 @@ package org.keelfs.namespace;
 import org.keelfs.model.ChunkId;
 
 /**
- * One place of a chunk map.
+ * One position of a chunk map.
  *
  * @param filled value of {@link Counter#REMOVAL} when the chunk was put there
  */
-public record ChunkPlace(long index, ChunkId chunk, long filled) {}
+public record ChunkMapEntry(long index, ChunkId chunk, long filled) {}

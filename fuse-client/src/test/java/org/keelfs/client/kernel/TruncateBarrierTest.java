@@ -15,32 +15,32 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 
 /** stat(2) beside a truncation. SeveralMountsTest shows the same with a real kernel. */
-class TruncationsTest {
+class TruncateBarrierTest {
     private static final InodeId FILE = new InodeId(7);
     private static final Call TRUNCATING = new Call(Caller.ROOT, 1, 0, true);
     private static final Call LOOKING = new Call(Caller.ROOT, 2, 0, true);
 
-    private final Truncations truncations =
-            new Truncations(new Deadlines(10, TransferProgress.NONE));
+    private final TruncateBarrier truncateBarrier =
+            new TruncateBarrier(new Deadlines(10, TransferProgress.NONE));
 
     @Test
     void othersWaitUntilTheProgramHasItsAnswerEvenIfThatIsAnError() {
         assertThrows(
                 FsException.class,
                 () ->
-                        truncations.run(
+                        truncateBarrier.run(
                                 TRUNCATING,
                                 FILE,
                                 () -> {
                                     var late =
                                             assertThrows(
                                                     FsException.class,
-                                                    () -> truncations.await(LOOKING, FILE));
+                                                    () -> truncateBarrier.await(LOOKING, FILE));
                                     assertEquals(Errno.EIO, late.errno());
-                                    assertFalse(truncations.await(LOOKING, new InodeId(8)));
+                                    assertFalse(truncateBarrier.await(LOOKING, new InodeId(8)));
                                     throw new FsException(Errno.EPERM);
                                 }));
-        await().ignoreExceptions().until(() -> !truncations.await(LOOKING, FILE));
+        await().ignoreExceptions().until(() -> !truncateBarrier.await(LOOKING, FILE));
     }
 
     @Test
@@ -50,11 +50,11 @@ class TruncationsTest {
                 assertThrows(
                         FsException.class,
                         () ->
-                                truncations.run(
+                                truncateBarrier.run(
                                         unknown,
                                         FILE,
                                         () -> {
-                                            boolean _ = truncations.await(unknown, FILE);
+                                            boolean _ = truncateBarrier.await(unknown, FILE);
                                             throw new FsException(Errno.EPERM);
                                         }));
         assertEquals(Errno.EIO, late.errno());

@@ -1,4 +1,4 @@
-// Makes each forced write of a process take FORCE_MS longer, as on a disk: scripts/bench --force-ms N.
+// Makes each fsync of a process take FSYNC_MS longer, as on a disk: scripts/bench --fsync-ms N.
 // Loaded with LD_PRELOAD.
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -7,7 +7,7 @@
 
 static int slowly(const char *call, int fd) {
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, call);
-    const char *ms = getenv("FORCE_MS");
+    const char *ms = getenv("FSYNC_MS");
     long us = ms == NULL ? 0 : (long)(atof(ms) * 1000);
     struct timespec more = {us / 1000000, us % 1000000 * 1000};
     nanosleep(&more, NULL);

@@ -19,7 +19,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.process.BootWaits;
 
 /** Name and address of this host in the network. */
-public final class ThisMachine {
+public final class ThisHost {
     private static final int NAME_CHARS_MAX = 48;
 
     /** Addresses for documentation (RFC 5737, RFC 3849). No packet is sent there. */
@@ -33,7 +33,7 @@ public final class ThisMachine {
     /** Hexadecimal digits of the network in an IPv6 address. */
     private static final int NETWORK_DIGITS = 16;
 
-    private ThisMachine() {}
+    private ThisHost() {}
 
     /** The host name, as a part of the names of certificates. */
     public static String name() throws IOException {
@@ -43,8 +43,8 @@ public final class ThisMachine {
     }
 
     /**
-     * The address at which others reach this machine: that of the default route, or the only one.
-     * IPv4 comes before IPv6.
+     * The address at which others reach this host: that of the default route, or the only one. IPv4
+     * comes before IPv6.
      */
     public static String address() throws IOException {
         for (String elsewhere : ELSEWHERE) {
@@ -67,7 +67,7 @@ public final class ThisMachine {
     public static String own(String given) {
         String host = given.replaceFirst("^\\[(.*)]$", "$1");
         if (!BootWaits.isOwnAddress(host)) {
-            throw new CliException(ExitCode.USAGE, host + " is no address of this machine");
+            throw new CliException(ExitCode.USAGE, host + " is no address of this host");
         }
         return host.endsWith("::") ? host + "0" : host; // YAML takes a last colon for a key.
     }
@@ -103,7 +103,7 @@ public final class ThisMachine {
         List<InetAddress> all =
                 NetworkInterface.networkInterfaces()
                         .flatMap(NetworkInterface::inetAddresses)
-                        .filter(ThisMachine::isForOthers)
+                        .filter(ThisHost::isForOthers)
                         .toList();
         boolean hasIpv4 = all.stream().anyMatch(Inet4Address.class::isInstance);
         var addresses = new TreeSet<String>();
@@ -116,8 +116,8 @@ public final class ThisMachine {
             throw new CliException(
                     ExitCode.USAGE,
                     addresses.isEmpty()
-                            ? "this machine has no network; --host 127.0.0.1 makes a cluster of one machine"
-                            : "choose one of the addresses of this machine with --host: "
+                            ? "this host has no network; --host 127.0.0.1 makes a cluster of one host"
+                            : "choose one of the addresses of this host with --host: "
                                     + String.join(", ", addresses));
         }
         return addresses.getFirst();

@@ -11,13 +11,13 @@ import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
-import org.keelfs.client.directory.Adoption;
-import org.keelfs.client.directory.FilesAhead;
+import org.keelfs.client.directory.DirectoryDelegation;
+import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
-import org.keelfs.client.inode.KeptFiles;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
+import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
@@ -32,7 +32,7 @@ import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.UnlinkCommand;
 
 /** unlink, rmdir and rename, and the fate of an inode that loses a name. */
-final class NameRemovals {
+final class UnlinkRenameOperations {
     private static final Name DOT = Name.of(".");
     private static final Name DOT_DOT = Name.of("..");
 
@@ -44,12 +44,12 @@ final class NameRemovals {
     private final NamespaceOperations names;
     private final Pins pins;
     private final WriteBacks writeBacks;
-    private final Adoption adoption;
-    private final KeptFiles kept;
-    private final FilesAhead filesAhead;
+    private final DirectoryDelegation delegation;
+    private final UnlinkGrace kept;
+    private final DirectoryPrefetcher prefetcher;
     private final FreeSpace freeSpace;
 
-    NameRemovals(
+    UnlinkRenameOperations(
             Leases leases,
             NamespaceWriter writer,
             MetadataCache cache,
@@ -58,9 +58,9 @@ final class NameRemovals {
             Pins pins,
             NamespaceOperations names,
             WriteBacks writeBacks,
-            Adoption adoption,
-            KeptFiles kept,
-            FilesAhead filesAhead,
+            DirectoryDelegation delegation,
+            UnlinkGrace kept,
+            DirectoryPrefetcher prefetcher,
             FreeSpace freeSpace) {
         this.leases = leases;
         this.writer = writer;
@@ -70,17 +70,17 @@ final class NameRemovals {
         this.names = names;
         this.pins = pins;
         this.writeBacks = writeBacks;
-        this.adoption = adoption;
+        this.delegation = delegation;
         this.kept = kept;
         this.freeSpace = freeSpace;
-        this.filesAhead = filesAhead;
+        this.prefetcher = prefetcher;
     }
 
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
         if (victim.isDirectory()) {
-            filesAhead.onRemovingDirectory(call);
+            prefetcher.onRemovingDirectory(call);
         }
         IssuedCommand unlink =
                 writer.issue(call.caller(), new UnlinkCommand(parent, name, directory));
@@ -111,15 +111,15 @@ final class NameRemovals {
         if (!writer.isEnabled()) {
             return null;
         }
-        if (filesAhead.goesThroughTree(call, other)) {
-            adoption.expectChanges(other);
+        if (prefetcher.goesThroughTree(call, other)) {
+            delegation.expectChanges(other);
         }
-        adoption.beforeChange(call, one, other);
+        delegation.beforeChange(call, one, other);
         if (victim == null) {
             return onRemovedLocally(writer.tryLocal(command), null);
         }
         if (!victim.isDirectory() && leases.covers(other, LeaseMode.WRITE)) {
-            filesAhead.beforeChange(call, victim.inode());
+            prefetcher.beforeChange(call, victim.inode());
         }
         CommandOutcome outcome;
         try (FileState locked = states.locked(call, victim.inode())) {
@@ -198,7 +198,7 @@ final class NameRemovals {
     /**
      * Adds a command that pins the victim if it is open here, so that it outlives its name.
      *
-     * @param keeps whether to keep the file open for a moment ({@link KeptFiles})
+     * @param keeps whether to keep the file open for a moment ({@link UnlinkGrace})
      */
     private boolean pinIfOpen(
             @Nullable Attributes victim, boolean keeps, List<IssuedCommand> commands) {

@@ -11,29 +11,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stores how many records of the log are forced, in a small file beside the log (decision 0066).
- * The file is written after each force, so it never names more records than the disk has. The file
- * itself is forced only now and then, so after a power cut it may name fewer. Confined to the
- * thread that forces the log.
+ * Stores how many records of the log are synced, in a small file beside the log (decision 0066).
+ * The file is written after each sync, so it never names more records than the disk has. The file
+ * itself is synced only now and then, so after a power cut it may name fewer. Confined to the
+ * thread that syncs the log.
  */
-final class ForcedRecords implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ForcedRecords.class);
+final class SyncedRecords implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(SyncedRecords.class);
 
-    private static final String NAME = "forced-records";
+    private static final String NAME = "synced-records";
 
     /** The number and the CRC-32C of its bytes. */
     private static final int BYTES = 12;
 
-    /**
-     * Time between two forces of this file. That is about one in a thousand of the log's forces.
-     */
-    private static final long FORCE_INTERVAL_NS = 5_000_000_000L;
+    /** Time between two syncs of this file. That is about one in a thousand of the log's syncs. */
+    private static final long SYNC_INTERVAL_NS = 5_000_000_000L;
 
     private final FileChannel channel;
-    private long forcedNs;
+    private long syncedNs;
 
     /** Opens the file for writing. The directory exists. */
-    ForcedRecords(Path directory) throws IOException {
+    SyncedRecords(Path directory) throws IOException {
         boolean isNew = !Files.exists(directory.resolve(NAME));
         channel =
                 FileChannel.open(
@@ -45,7 +43,7 @@ final class ForcedRecords implements AutoCloseable {
                 names.force(true);
             }
         }
-        forcedNs = System.nanoTime() - FORCE_INTERVAL_NS;
+        syncedNs = System.nanoTime() - SYNC_INTERVAL_NS;
     }
 
     /** The number in the file of this directory, or 0 without a valid file. */
@@ -73,15 +71,15 @@ final class ForcedRecords implements AutoCloseable {
     }
 
     /** This many records are on disk. */
-    void onForced(long records) throws IOException {
+    void onSynced(long records) throws IOException {
         var bytes = ByteBuffer.allocate(BYTES).putLong(records).putInt(checksum(records)).flip();
         while (bytes.hasRemaining()) {
             var _ = channel.write(bytes, bytes.position());
         }
         long nowNs = System.nanoTime();
-        if (nowNs - forcedNs >= FORCE_INTERVAL_NS) {
+        if (nowNs - syncedNs >= SYNC_INTERVAL_NS) {
             channel.force(false);
-            forcedNs = nowNs;
+            syncedNs = nowNs;
         }
     }
 

@@ -17,11 +17,12 @@ import org.slf4j.LoggerFactory;
  * itself. This happens at the second change within a short time. The mount then gets the WRITE
  * lease and reads the names. Directories that it creates are its own from the start.
  *
- * <p>Busy mounts take turns with a directory. Where a turn has few changes, the server decides them
- * in fewer messages. So the mount pauses after such turns. Guarded by itself, never while waiting.
+ * <p>Busy mounts take time slices with a directory. Where a time slice has few changes, the server
+ * decides them in fewer messages. So the mount pauses after such time slices. Guarded by itself,
+ * never while waiting.
  */
-public final class Adoption {
-    private static final Logger LOG = LoggerFactory.getLogger(Adoption.class);
+public final class DirectoryDelegation {
+    private static final Logger LOG = LoggerFactory.getLogger(DirectoryDelegation.class);
 
     /** Two changes within this time count as the beginning of many. */
     private static final long TOGETHER_NS = 2_000_000_000L;
@@ -31,20 +32,20 @@ public final class Adoption {
 
     /**
      * A look at a directory this soon after a change is taken for the beginning of the next one.
-     * The change itself may have waited for a turn.
+     * The change itself may have waited for a time slice.
      */
     private static final long LOOK_NS = 50_000_000;
 
-    /** A turn with fewer changes is short: it did not pay for the move of the lease. */
+    /** A time slice with fewer changes is short: it did not pay for the move of the lease. */
     private static final int CHANGES_MIN = 4;
 
     /**
-     * Short turns in a row without a pause. The first turns are short until the server has noticed
-     * the contention.
+     * Short time slices in a row without a pause. The first time slices are short until the server
+     * has noticed the contention.
      */
-    private static final int SHORT_TURNS_FREE = 4;
+    private static final int SHORT_TIME_SLICES_FREE = 4;
 
-    /** The first pause. It doubles with each further short turn, up to 1.28 s. */
+    /** The first pause. It doubles with each further short time slice, up to 1.28 s. */
     private static final long PAUSE_NS = 10_000_000;
 
     private static final int DOUBLINGS_MAX = 7;
@@ -52,12 +53,12 @@ public final class Adoption {
     /** Directories remembered; about 100 bytes each. */
     private static final int REMEMBERED_MAX = 10_000;
 
-    /** Changes and turns of this mount in one directory. */
+    /** Changes and time slices of this mount in one directory. */
     private static final class Seen {
         long lastChangeNs = Long.MIN_VALUE / 2;
         long pauseEndNs = Long.MIN_VALUE / 2;
-        int changesInTurn;
-        int shortTurns;
+        int changesInTimeSlice;
+        int shortTimeSlices;
 
         /** Another mount has taken the directory away from this one. */
         boolean shared;
@@ -77,7 +78,8 @@ public final class Adoption {
                 }
             };
 
-    public Adoption(Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
+    public DirectoryDelegation(
+            Leases leases, NamespaceWriter writer, DirectoryOperations directories) {
         this.names = writer;
         this.leases = leases;
         this.directories = directories;
@@ -116,14 +118,14 @@ public final class Adoption {
         synchronized (this) {
             Seen s = seen.computeIfAbsent(directory, _ -> new Seen());
             s.lastChangeNs = System.nanoTime();
-            s.changesInTurn += owned ? 1 : 0;
+            s.changesInTimeSlice += owned ? 1 : 0;
         }
     }
 
     /**
      * The kernel asks for the attributes of a directory and for a name before each change. A
-     * request for READ would end the other mount's turn at once. So a mount that takes turns asks
-     * for WRITE here.
+     * request for READ would end the other mount's time slice at once. So a mount that takes time
+     * slices asks for WRITE here.
      */
     public void beforeLook(Call call, InodeId directory) {
         if (!leases.covers(directory, LeaseMode.READ) && isDue(directory, LOOK_NS, true)) {
@@ -164,13 +166,16 @@ public final class Adoption {
             return;
         }
         s.shared = true;
-        s.shortTurns =
-                s.changesInTurn >= CHANGES_MIN
+        s.shortTimeSlices =
+                s.changesInTimeSlice >= CHANGES_MIN
                         ? 0
-                        : Math.min(s.shortTurns + 1, SHORT_TURNS_FREE + DOUBLINGS_MAX + 1);
-        s.changesInTurn = 0;
-        if (s.shortTurns > SHORT_TURNS_FREE) {
-            s.pauseEndNs = System.nanoTime() + (PAUSE_NS << (s.shortTurns - SHORT_TURNS_FREE - 1));
+                        : Math.min(
+                                s.shortTimeSlices + 1, SHORT_TIME_SLICES_FREE + DOUBLINGS_MAX + 1);
+        s.changesInTimeSlice = 0;
+        if (s.shortTimeSlices > SHORT_TIME_SLICES_FREE) {
+            s.pauseEndNs =
+                    System.nanoTime()
+                            + (PAUSE_NS << (s.shortTimeSlices - SHORT_TIME_SLICES_FREE - 1));
         }
     }
 }

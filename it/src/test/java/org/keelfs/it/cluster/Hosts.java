@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** Runs the command line on the machines of a {@link MachineRoom}, each with its directory. */
-final class Machines {
+/** Runs the command line on the hosts of a {@link HostNamespaces}, each with its directory. */
+final class Hosts {
     /** Time for a cluster to come up. */
     static final Duration SETUP = Duration.ofSeconds(120);
 
@@ -22,12 +22,12 @@ final class Machines {
     private final List<Process> running = new ArrayList<>();
     private final Path directory;
     private final Cluster settings;
-    private final MachineRoom room;
+    private final HostNamespaces room;
 
-    Machines(Path directory, int count) throws IOException {
+    Hosts(Path directory, int count) throws IOException {
         this.directory = directory;
         settings = Cluster.builder().prepare(directory.resolve("settings"));
-        room = MachineRoom.make(count);
+        room = HostNamespaces.make(count);
     }
 
     /** The servers and mounts end in order, and then the network. */
@@ -47,12 +47,12 @@ final class Machines {
         }
     }
 
-    Path home(int machine) {
-        return directory.resolve("machine" + machine);
+    Path home(int host) {
+        return directory.resolve("host" + host);
     }
 
-    private List<String> command(int machine, String... arguments) {
-        var command = new ArrayList<>(room.enter(machine));
+    private List<String> command(int host, String... arguments) {
+        var command = new ArrayList<>(room.enter(host));
         command.add(Path.of(System.getProperty("keelfs.root"), "scripts/keelfs").toString());
         command.addAll(List.of(arguments));
         return command;
@@ -64,51 +64,50 @@ final class Machines {
         return all.toArray(String[]::new);
     }
 
-    Shell.Result run(int machine, String... arguments) {
-        return runIn(home(machine), machine, arguments);
+    Shell.Result run(int host, String... arguments) {
+        return runIn(home(host), host, arguments);
     }
 
-    Shell.Result runIn(Path home, int machine, String... arguments) {
+    Shell.Result runIn(Path home, int host, String... arguments) {
         return Shell.run(
                 directory,
                 settings.environment(),
-                command(machine, withHome(home, arguments)),
+                command(host, withHome(home, arguments)),
                 COMMAND);
     }
 
-    Process start(int machine, String... arguments) throws IOException {
-        return startAlone(machine, withHome(home(machine), arguments));
+    Process start(int host, String... arguments) throws IOException {
+        return startAlone(host, withHome(home(host), arguments));
     }
 
     /** Starts a command without {@code --dir}. */
-    Process startAlone(int machine, String... arguments) throws IOException {
+    Process startAlone(int host, String... arguments) throws IOException {
         var builder =
-                new ProcessBuilder(command(machine, arguments))
+                new ProcessBuilder(command(host, arguments))
                         .redirectInput(Path.of("/dev/null").toFile())
-                        .redirectOutput(directory.resolve("output" + machine).toFile())
-                        .redirectError(directory.resolve("errors" + machine).toFile());
+                        .redirectOutput(directory.resolve("output" + host).toFile())
+                        .redirectError(directory.resolve("errors" + host).toFile());
         builder.environment().putAll(settings.environment());
         running.add(builder.start());
         return running.getLast();
     }
 
-    /** Of the commands that `cluster create` has printed on the first machine. */
+    /** Of the commands that `cluster create` has printed on the first host. */
     List<String> tokens() {
-        return read(directory.resolve("output1")).lines().map(Machines::tokenOf).toList();
+        return read(directory.resolve("output1")).lines().map(Hosts::tokenOf).toList();
     }
 
     static String tokenOf(String command) {
         return command.strip().replace("keelfs cluster join ", "");
     }
 
-    /** Standard error of the command that was started last on this machine. */
-    String errors(int machine) {
-        return read(directory.resolve("errors" + machine));
+    /** Standard error of the command that was started last on this host. */
+    String errors(int host) {
+        return read(directory.resolve("errors" + host));
     }
 
-    boolean isMounted(int machine) {
-        return read(Path.of("/proc/self/mountinfo"))
-                .contains(home(machine).resolve("mnt").toString());
+    boolean isMounted(int host) {
+        return read(Path.of("/proc/self/mountinfo")).contains(home(host).resolve("mnt").toString());
     }
 
     private static String read(Path file) {

@@ -37,7 +37,7 @@ import org.keelfs.model.Name;
  * program that has listed a small directory may use its files in any order, for example by name. A
  * program that goes through a tree does in each directory what it did in the last one. Thread-safe.
  */
-public final class FilesAhead {
+public final class DirectoryPrefetcher {
     /** Larger files are worth a round trip of their own. */
     private static final long FILE_BYTES_MAX = 64 << 10;
 
@@ -73,7 +73,7 @@ public final class FilesAhead {
     /**
      * @param workers starts a virtual thread for each task; tasks may wait
      */
-    public FilesAhead(
+    public DirectoryPrefetcher(
             Leases leases,
             MetadataCache cache,
             FileData data,
@@ -291,7 +291,7 @@ public final class FilesAhead {
 
     /**
      * Uses the READ lease. Null for a file in use, which needs no read-ahead. Null also for another
-     * mount's file under WRITE: a wrong guess would take its epoch over, and that costs a forced
+     * mount's file under WRITE: a wrong guess would take its epoch over, and that costs a synced
      * write.
      */
     private @Nullable LeaseUse use(InodeId inode) {

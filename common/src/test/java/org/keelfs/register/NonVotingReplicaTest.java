@@ -21,9 +21,9 @@ import org.keelfs.register.RegisterRequest.Write;
  * R12: a node that lost data neither votes nor shows what it has, until healing commits its set
  * again.
  */
-class MuteReplicaTest {
+class NonVotingReplicaTest {
     private static final long CREATED = 5;
-    private static final long MUTE = 10;
+    private static final long NON_VOTING = 10;
     private static final Membership BEFORE = new Membership(true, CREATED, 0, null);
 
     private final TestReplicas.Replica node = new TestReplicas(1).node(1);
@@ -31,7 +31,7 @@ class MuteReplicaTest {
     @BeforeEach
     void writeAndLose() {
         assertEquals(1, TestReplicas.allocated(node.ask(write(CREATED), CREATED)));
-        node.table.mute(Muteness.since(MUTE));
+        node.table.setNonVoting(NonVoting.since(NON_VOTING));
     }
 
     private static Write write(long epoch) {
@@ -47,8 +47,8 @@ class MuteReplicaTest {
     @Test
     void itGivesNoVoteAndEndsNoEpoch() {
         for (boolean known : List.of(true, false)) {
-            for (long epoch : List.of(CREATED, MUTE + 1)) {
-                var reason = new Refused(Reason.MUTE);
+            for (long epoch : List.of(CREATED, NON_VOTING + 1)) {
+                var reason = new Refused(Reason.NON_VOTING);
                 assertEquals(reason, ask(new Promise(TestReplicas.CHUNK, epoch, null)));
                 assertEquals(reason, ask(new Probe(TestReplicas.CHUNK, epoch)));
                 assertEquals(
@@ -70,16 +70,17 @@ class MuteReplicaTest {
     void onlyHealingInstallsAndOnlyItsCommitGivesTheVoteBack() {
         var fix = new ValueRun(TestReplicas.FIRST, new Timestamp(CREATED, 9, 1), null);
         var digest = SectorHash.of(fix.run(), fix.timestamp());
-        var install = new Install(TestReplicas.CHUNK, MUTE + 1, List.of(fix), digest);
-        assertEquals(new Refused(Reason.MUTE), ask(install));
+        var install = new Install(TestReplicas.CHUNK, NON_VOTING + 1, List.of(fix), digest);
+        assertEquals(new Refused(Reason.NON_VOTING), ask(install));
         var healing = new Membership(true, CREATED, 0, null, true);
         assertEquals(new RegisterReply.Applied(-1), node.ask(install, healing));
-        assertEquals(new RegisterReply.Stale(MUTE + 1), ask(write(CREATED)));
+        assertEquals(new RegisterReply.Stale(NON_VOTING + 1), ask(write(CREATED)));
 
-        var promise = new Promise(TestReplicas.CHUNK, MUTE + 2, null);
-        assertEquals(new Refused(Reason.MUTE), node.ask(promise, healing));
-        var committed = new Membership(true, MUTE + 1, 0, null);
-        assertEquals(new RegisterReply.Promised(MUTE + 1, digest), node.ask(promise, committed));
+        var promise = new Promise(TestReplicas.CHUNK, NON_VOTING + 2, null);
+        assertEquals(new Refused(Reason.NON_VOTING), node.ask(promise, healing));
+        var committed = new Membership(true, NON_VOTING + 1, 0, null);
+        assertEquals(
+                new RegisterReply.Promised(NON_VOTING + 1, digest), node.ask(promise, committed));
     }
 
     @Test
@@ -91,18 +92,18 @@ class MuteReplicaTest {
         var _ = replicas.write(session, TestReplicas.FIRST, "new");
         replicas.down();
         Digest newest = replicas.node(3).state().digest();
-        var grant = replicas.grant(MUTE, ChunkGrant.Mode.READ);
+        var grant = replicas.grant(NON_VOTING, ChunkGrant.Mode.READ);
         var plan =
                 new SealPlan(grant, grant.set(), grant.set().nodes(), null, TestReplicas.times());
         assertEquals(
-                new SealOutcome.Sealed(MUTE, grant.set().nodes(), newest),
+                new SealOutcome.Sealed(NON_VOTING, grant.set().nodes(), newest),
                 replicas.run(new RescueSeal(plan)));
     }
 
     @Test
     void aMemberSinceThenWasNeverWithoutData() {
         var _ = node.drop(0, false);
-        long created = MUTE + 1;
+        long created = NON_VOTING + 1;
         var membership = new Membership(true, created, created, null);
         assertEquals(1, TestReplicas.allocated(node.ask(write(created), membership)));
     }

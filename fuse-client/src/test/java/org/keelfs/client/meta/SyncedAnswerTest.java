@@ -12,31 +12,31 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
-import org.keelfs.wire.proto.MetadataProto.ForceReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
 
-/** The answer to a batch at position 7 says up to where the log is forced. */
+/** The answer to a batch at position 7 says up to where the log is synced. */
 @Timeout(60)
-class ForcedAnswerTest {
+class SyncedAnswerTest {
     @ParameterizedTest
     @CsvSource({"0, 1", "6, 1", "7, 0"})
-    void fsyncCallsAgainUnlessItsCommandsAreForced(long forced, int expectedCalls) {
+    void fsyncCallsAgainUnlessItsCommandsAreSynced(long synced, int expectedCalls) {
         var calls = new AtomicInteger();
         var answer =
                 SubmitReply.newBuilder()
                         .addResults(CommandResult.getDefaultInstance())
                         .setPosition(7)
-                        .setForcedPosition(forced)
+                        .setSyncedPosition(synced)
                         .build();
         RpcCaller server =
                 (method, _, _, _) ->
                         switch (method) {
                             case OPEN_SESSION -> Replies.of(Replies.opened(1).build());
                             case SUBMIT -> Replies.of(answer);
-                            case FORCE -> {
+                            case SYNC -> {
                                 calls.incrementAndGet();
                                 yield Replies.of(
-                                        ForceReply.newBuilder().setForcedPosition(7).build());
+                                        SyncReply.newBuilder().setSyncedPosition(7).build());
                             }
                             default -> Replies.failed(RpcStatus.UNREACHABLE);
                         };
@@ -44,7 +44,7 @@ class ForcedAnswerTest {
             mount.session.open();
             var batch = List.of(Command.getDefaultInstance());
             assertNotNull(mount.session.submitUntilAnswered(1, batch, _ -> {}, true, 10_000));
-            mount.session.force();
+            mount.session.sync();
         }
         assertEquals(expectedCalls, calls.get());
     }

@@ -63,11 +63,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
  * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
- * this node in it, and so brings what has changed since. A third kind of order restores the damaged
+ * this node in it, and so brings what has changed since. A third kind of order repairs the damaged
  * sectors of a member. Any thread; the executor runs the orders.
  */
-public final class ChunkMover implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(ChunkMover.class);
+public final class ReplicaPuller implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
 
     /** Sectors of one request: half of the largest frame. */
     private static final int STEP_SECTORS = 128;
@@ -89,8 +89,8 @@ public final class ChunkMover implements AutoCloseable {
     /** Less than the metadata server waits. */
     private static final long SEAL_NS = 4_000_000_000L;
 
-    /** The same where replicas are mended: the seal may carry a whole chunk to each. */
-    private static final long MEND_NS = 20_000_000_000L;
+    /** The same where replicas are healed: the seal may carry a whole chunk to each. */
+    private static final long HEAL_NS = 20_000_000_000L;
 
     private final SectorStore store;
     private final ChunkIndex index;
@@ -107,7 +107,7 @@ public final class ChunkMover implements AutoCloseable {
      * @param connect makes a client for the node of a replica
      * @param onFatal called for bugs: the process has to halt
      */
-    public ChunkMover(
+    public ReplicaPuller(
             SectorStore store,
             ChunkIndex index,
             Scrubber scrubber,
@@ -151,11 +151,11 @@ public final class ChunkMover implements AutoCloseable {
             var copy = new Copy(chunk, order, calls, onProgress);
             if (order.getToCount() != 0) {
                 reply.setDigest(seal(chunk, order, calls, onProgress));
-            } else if (!order.getRestore()) {
+            } else if (!order.getRepairSectors()) {
                 copy.run();
             }
             // A source may have lost sectors that another replica has.
-            copy.restore(reply);
+            copy.repairSectors(reply);
         } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
             LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));
@@ -176,7 +176,7 @@ public final class ChunkMover implements AutoCloseable {
 
     /**
      * Seals the chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
-     * have to be mended.
+     * have to be healed.
      */
     private static DigestValue seal(
             ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress)
@@ -190,7 +190,7 @@ public final class ChunkMover implements AutoCloseable {
                         ChunkGrant.Mode.READ,
                         new SessionId(0));
         List<NodeId> whole = nodes(order.getWholeList());
-        long limitNs = whole.isEmpty() ? SEAL_NS : MEND_NS;
+        long limitNs = whole.isEmpty() ? SEAL_NS : HEAL_NS;
         var times = new RoundTimes(ATTEMPT_NS, System.nanoTime() + limitNs);
         var voters = new ReplicaSet(nodes(order.getFromList()));
         Hint hint = order.hasHint() ? RegisterCodec.decode(order.getHint()) : null;
@@ -274,15 +274,16 @@ public final class ChunkMover implements AutoCloseable {
             }
         }
 
-        /** Restores damaged sectors, and tells which are left. */
-        void restore(MoveChunkReply.Builder reply) throws InterruptedException {
+        /** Repairs damaged sectors, and tells which are left. */
+        void repairSectors(MoveChunkReply.Builder reply) throws InterruptedException {
             List<SectorRun> before;
             List<SectorRun> left = damaged();
             do { // The first good sector starts a scrub, which may find more.
                 before = left;
                 for (SectorRun run : before) {
                     for (int at = run.first(); at < run.end(); at += STEP_SECTORS) {
-                        restore(SectorRun.between(at, Math.min(at + STEP_SECTORS, run.end())));
+                        repairSectors(
+                                SectorRun.between(at, Math.min(at + STEP_SECTORS, run.end())));
                     }
                 }
                 left = damaged();
@@ -302,27 +303,27 @@ public final class ChunkMover implements AutoCloseable {
         }
 
         /** If no replica has all of these sectors, each may be elsewhere. */
-        private void restore(SectorRun run) throws InterruptedException {
+        private void repairSectors(SectorRun run) throws InterruptedException {
             var fetch = new RegisterRequest.Fetch(chunk, ANY_EPOCH, run);
             int missing = run.count();
             for (NodeId node : calls.living()) {
                 if (missing > 0 && !failed.contains(node)) {
-                    missing -= restoreFrom(node, fetch);
+                    missing -= repairFrom(node, fetch);
                 }
             }
         }
 
-        private int restoreFrom(NodeId node, RegisterRequest fetch) throws InterruptedException {
+        private int repairFrom(NodeId node, RegisterRequest fetch) throws InterruptedException {
             try {
                 return ask(
                         node,
                         fetch,
                         reply ->
                                 reply instanceof RegisterReply.Values(var values)
-                                        ? putRestored(values)
+                                        ? putRepaired(values)
                                         : 0);
             } catch (FsException e) {
-                LOG.debug("{} does not restore sectors of {}: {}", node, chunk, e.getMessage());
+                LOG.debug("{} does not repair sectors of {}: {}", node, chunk, e.getMessage());
                 failed.add(node); // Each further request could take as long.
                 return 0;
             }
@@ -332,7 +333,7 @@ public final class ChunkMover implements AutoCloseable {
          * Reads the whole chunk first, because more sectors may be damaged. The source may be a
          * node outside of the set, which deletes its replica when no member reports damage.
          */
-        private int putRestored(List<ValueRun> told) throws InterruptedException {
+        private int putRepaired(List<ValueRun> told) throws InterruptedException {
             var values = told.stream().filter(value -> !LostSector.isLost(value)).toList();
             if (values.isEmpty()) {
                 return 0;
@@ -341,7 +342,7 @@ public final class ChunkMover implements AutoCloseable {
                 scrubber.scrubNow(chunk);
                 scrubbed = true;
             }
-            return put(values, register::onRestore);
+            return put(values, register::onRepair);
         }
 
         /** Returns the number of sectors that were different. */
@@ -460,7 +461,7 @@ public final class ChunkMover implements AutoCloseable {
         }
     }
 
-    /** An input of the register machine that brings values. */
+    /** An input of the register host that brings values. */
     private interface Input<T> {
         T take(ChunkId chunk, List<ValueRun> values, ReplicaEffects<Integer> out);
     }

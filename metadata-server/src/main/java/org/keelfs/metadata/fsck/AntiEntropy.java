@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
  * that mounts have named, with the others, and repairs those that differ. A replica that does not
  * answer or stays behind is tried again. An interrupt ends it. Confined to the check's thread.
  */
-final class NodeCatchUp implements Runnable, TableCheck.Steps {
-    private static final Logger LOG = LoggerFactory.getLogger(NodeCatchUp.class);
+final class AntiEntropy implements Runnable, TableCheck.Steps {
+    private static final Logger LOG = LoggerFactory.getLogger(AntiEntropy.class);
 
     /** Opens nothing without a majority: only an administrator may give up the last writes. */
     private static final ReplicaRepair REPAIR = new ReplicaRepair(true, false);
@@ -40,7 +40,7 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
     private long repaired;
     private long left;
 
-    NodeCatchUp(Fsck.Parts parts, Set<NodeId> nodes, Set<ChunkId> chunks) {
+    AntiEntropy(Fsck.Parts parts, Set<NodeId> nodes, Set<ChunkId> chunks) {
         this.parts = parts;
         this.nodes = nodes;
         this.chunks = chunks;
@@ -67,13 +67,13 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
     }
 
     private void compareChunks(long beganNs) throws InterruptedException {
-        mend(check.check(List.copyOf(chunks)));
+        heal(check.check(List.copyOf(chunks)));
         report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were behind");
     }
 
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
-            check.run(this::concerns, this::mend);
+            check.run(this::concerns, this::heal);
             report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
         }
     }
@@ -107,10 +107,10 @@ final class NodeCatchUp implements Runnable, TableCheck.Steps {
         return !Collections.disjoint(row.replicas().nodes(), nodes);
     }
 
-    private void mend(List<Verdict> found) throws InterruptedException {
+    private void heal(List<Verdict> found) throws InterruptedException {
         List<Verdict> behind =
                 found.stream().filter(v -> REPAIR.isPossible(v) && !v.isMoving()).toList();
-        List<Verdict> bad = new ReplicaMender(parts, check, REPAIR, this).mend(behind);
+        List<Verdict> bad = new ReplicaHealer(parts, check, REPAIR, this).heal(behind);
         repaired += behind.size() - bad.size();
         left += bad.size();
         bad.forEach(this::tryAgain);

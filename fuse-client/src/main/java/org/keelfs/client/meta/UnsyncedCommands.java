@@ -11,11 +11,11 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * Numbers the commands of a session and keeps each answered command until the server reports it as
- * forced. After a restart the kept commands are sent again in log order (DESIGN, "An fsync"). A
+ * synced. After a restart the kept commands are sent again in log order (DESIGN, "An fsync"). A
  * position belongs to one process of the server: a log that lost its end continues with other
  * commands at the same positions. Guarded by itself.
  */
-final class UnforcedCommands {
+final class UnsyncedCommands {
     /** A request with the log position of its answer. */
     private record Answered(SubmitRequest request, long position) {}
 
@@ -28,14 +28,14 @@ final class UnforcedCommands {
     private final List<Answered> answered = new ArrayList<>();
 
     /**
-     * Requests answered by earlier processes and not known to be forced, in the order of their
+     * Requests answered by earlier processes and not known to be synced, in the order of their
      * logs.
      */
     private List<SubmitRequest> lost = List.of();
 
     private long position;
 
-    UnforcedCommands(long incarnation) {
+    UnsyncedCommands(long incarnation) {
         this.incarnation = incarnation;
     }
 
@@ -72,10 +72,10 @@ final class UnforcedCommands {
         outstanding.remove(firstSequence);
     }
 
-    /** A server process has forced its log up to this position. */
-    synchronized void onForced(long atIncarnation, long forced) {
+    /** A server process has synced its log up to this position. */
+    synchronized void onSynced(long atIncarnation, long synced) {
         if (atIncarnation == incarnation) {
-            answered.removeIf(a -> a.position <= forced);
+            answered.removeIf(a -> a.position <= synced);
         }
     }
 
@@ -110,7 +110,7 @@ final class UnforcedCommands {
         }
     }
 
-    /** Whether every answered command is known to be forced. */
+    /** Whether every answered command is known to be synced. */
     synchronized boolean isEmpty() {
         return answered.isEmpty() && lost.isEmpty();
     }

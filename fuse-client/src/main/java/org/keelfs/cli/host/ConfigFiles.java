@@ -31,12 +31,12 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * Configuration files of the parts on this machine. A file that exists is never changed, because an
+ * Configuration files of the parts on this host. A file that exists is never changed, because an
  * administrator may have changed it.
  *
- * @param places where they are
+ * @param paths where they are
  */
-public record PartFiles(Places places) {
+public record ConfigFiles(InstallPaths paths) {
     /** Port of the metadata server, unless another one is asked for. */
     public static final int METADATA_PORT = 7440;
 
@@ -48,19 +48,19 @@ public record PartFiles(Places places) {
 
     /** Makes the directories. */
     public void prepare() throws IOException {
-        for (Path each : List.of(places.conf(), places.pki(), places.data(), places.log())) {
+        for (Path each : List.of(paths.conf(), paths.pki(), paths.data(), paths.log())) {
             Files.createDirectories(each);
         }
-        if (!Files.exists(places.secret())) {
+        if (!Files.exists(paths.secret())) {
             Files.createDirectory(
-                    places.secret(),
+                    paths.secret(),
                     PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(PRIVATE)));
         }
     }
 
-    /** All servers of this machine. */
-    public List<Part> parts() throws IOException {
-        List<Part> parts = new ArrayList<>();
+    /** All servers of this host. */
+    public List<ServerProcess> parts() throws IOException {
+        List<ServerProcess> parts = new ArrayList<>();
         for (String name : names("metadata")) {
             parts.add(part(name, "metadata-server"));
         }
@@ -70,13 +70,13 @@ public record PartFiles(Places places) {
         return parts;
     }
 
-    private Part part(String name, String command) throws IOException {
-        Path config = places.config(name);
+    private ServerProcess part(String name, String command) throws IOException {
+        Path config = paths.config(name);
         String store = setting(config, "data-dir");
         if (store.isEmpty()) {
             throw new ConfigException(config + ": setting 'data-dir' is missing");
         }
-        return new Part(name, command, config, Path.of(store));
+        return new ServerProcess(name, command, config, Path.of(store));
     }
 
     /** Names of the parts that have a configuration, in their order. */
@@ -92,10 +92,10 @@ public record PartFiles(Places places) {
 
     /** All configuration files. */
     public List<Path> all() throws IOException {
-        if (!Files.isDirectory(places.conf())) {
+        if (!Files.isDirectory(paths.conf())) {
             return List.of();
         }
-        try (Stream<Path> files = Files.list(places.conf())) {
+        try (Stream<Path> files = Files.list(paths.conf())) {
             return files.filter(file -> file.toString().endsWith(".yaml")).toList();
         }
     }
@@ -126,21 +126,21 @@ public record PartFiles(Places places) {
                 "host: " + host,
                 "port: " + port,
                 more,
-                "authority: " + quoted(places.pki()),
-                "data-dir: " + quoted(places.data().resolve("metadata1")),
+                "authority: " + quoted(paths.pki()),
+                "data-dir: " + quoted(paths.data().resolve("metadata1")),
                 identity("metadata1"));
     }
 
     /** The storage node of a disk, or null. */
-    public @Nullable Part nodeOn(Path disk) throws IOException {
+    public @Nullable ServerProcess nodeOn(Path disk) throws IOException {
         Path store = storeOn(disk);
         return parts().stream().filter(p -> p.store().equals(store)).findFirst().orElse(null);
     }
 
-    /** The number of the next storage node of this machine, from 1. */
+    /** The number of the next storage node of this host, from 1. */
     public int nextNode() {
         int number = 1;
-        while (Files.exists(places.config("node" + number))) {
+        while (Files.exists(paths.config("node" + number))) {
             number++;
         }
         return number;
@@ -149,9 +149,9 @@ public record PartFiles(Places places) {
     /**
      * Configures a storage node.
      *
-     * @param number of the node on this machine, from 1
+     * @param number of the node on this host, from 1
      * @param name in its certificate, and of the certificate's file
-     * @param host address of this machine, for others
+     * @param host address of this host, for others
      * @param rack empty: the default
      */
     public void node(int number, String name, Path disk, String host, String rack, Metadata server)
@@ -163,10 +163,10 @@ public record PartFiles(Places places) {
                 "host: " + host,
                 "port: " + freePort(host, NODE_PORT),
                 rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
-                "machine: " + host,
+                "hostname: " + host,
                 "data-dir: " + quoted(storeOn(disk)),
                 server.lines(),
-                identity(places.nodePki(), name));
+                identity(paths.nodePki(), name));
     }
 
     /** The first port from here on that no configuration has and no program uses. */
@@ -210,7 +210,7 @@ public record PartFiles(Places places) {
     }
 
     /**
-     * Configures a mount, or with the name {@code client} all mounts of this machine.
+     * Configures a mount, or with the name {@code client} all mounts of this host.
      *
      * @param certificate its name
      * @param more settings, one in each line
@@ -225,8 +225,8 @@ public record PartFiles(Places places) {
                 "volume: " + quoted(volume),
                 server.lines(),
                 identity(certificate),
-                "password-file: " + quoted(places.password()),
-                "state-dir: " + quoted(places.data().resolve(name)),
+                "password-file: " + quoted(paths.password()),
+                "state-dir: " + quoted(paths.data().resolve(name)),
                 root ? more : more + "\nallow-other: false");
     }
 
@@ -237,13 +237,13 @@ public record PartFiles(Places places) {
 
     /** Keeps the password of the volume. One that exists stays. */
     public void password(byte[] password) throws IOException {
-        if (!Files.exists(places.password())) {
-            AtomicFile.write(places.password(), password, "rw-------");
+        if (!Files.exists(paths.password())) {
+            AtomicFile.write(paths.password(), password, "rw-------");
         }
     }
 
     public String identity(String name) {
-        return identity(places.pki(), name);
+        return identity(paths.pki(), name);
     }
 
     private static String identity(Path pki, String name) {
@@ -260,7 +260,7 @@ public record PartFiles(Places places) {
      */
     public String keep(TlsIdentity identity) throws IOException {
         PeerIdentity holder = identity.self();
-        Path pki = holder.role() == Role.NODE ? places.nodePki() : places.pki();
+        Path pki = holder.role() == Role.NODE ? paths.nodePki() : paths.pki();
         Files.createDirectories(pki);
         PemFile.write(pki.resolve("ca.crt"), identity.authority());
         PemFile.write(pki.resolve(holder.commonName() + ".key"), identity.key());
@@ -272,7 +272,7 @@ public record PartFiles(Places places) {
     public Map<Path, X509Certificate> expired(List<String> parts) throws IOException {
         Map<Path, X509Certificate> expired = new LinkedHashMap<>();
         for (String part : parts) {
-            Path file = Path.of(setting(places.config(part), "cert"));
+            Path file = Path.of(setting(paths.config(part), "cert"));
             if (Files.isRegularFile(file)) {
                 X509Certificate certificate = TlsIdentity.readCertificate(file);
                 if (certificate.getNotAfter().toInstant().isBefore(Instant.now())) {
@@ -287,14 +287,13 @@ public record PartFiles(Places places) {
     public FileChannel lock() throws IOException {
         FileChannel file =
                 FileChannel.open(
-                        places.secret().resolve(".lock"),
+                        paths.secret().resolve(".lock"),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.WRITE);
         if (file.tryLock() == null) {
             file.close();
             throw new CliException(
-                    ExitCode.IN_USE,
-                    "another `cluster create` or `join` is at work on this machine");
+                    ExitCode.IN_USE, "another `cluster create` or `join` is at work on this host");
         }
         return file;
     }
@@ -306,7 +305,7 @@ public record PartFiles(Places places) {
 
     /** Writes a configuration, unless it exists. */
     public void write(String name, String part, String... lines) throws IOException {
-        Path file = places.config(name);
+        Path file = paths.config(name);
         if (!Files.exists(file)) {
             String head = "# All settings: keelfs config describe " + part + "\n";
             String text = head + String.join("\n", lines) + "\n";

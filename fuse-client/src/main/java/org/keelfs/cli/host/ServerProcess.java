@@ -3,11 +3,11 @@ package org.keelfs.cli.host;
 import java.nio.file.Path;
 
 /**
- * A server that runs on this machine.
+ * A server that runs on this host.
  *
  * @param name of its configuration file, for example {@code node1}
  * @param command of the command line that runs it
  * @param config its configuration
  * @param store its data
  */
-public record Part(String name, String command, Path config, Path store) {}
+public record ServerProcess(String name, String command, Path config, Path store) {}

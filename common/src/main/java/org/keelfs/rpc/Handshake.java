@@ -26,18 +26,18 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  * <p>In TLS 1.3 a client counts as connected before the server has checked its certificate. Only
  * the server's HELLO tells the client that it was accepted.
  */
-final class Greeting extends ChannelInboundHandlerAdapter {
+final class Handshake extends ChannelInboundHandlerAdapter {
     /**
      * Version of the protocol. Peers of another version are refused. Raise it with every change of
      * a message.
      */
     static final int VERSION = 3;
 
-    /** Result of the greeting. One of the two methods is called, once. */
+    /** Result of the handshake. One of the two methods is called, once. */
     interface Outcome {
         void onUp(Link link);
 
-        /** The greeting failed and the channel is being closed. */
+        /** The handshake failed and the channel is being closed. */
         void onFailure(RpcStatus status, String reason);
     }
 
@@ -54,7 +54,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
      * @param refusal returns why a peer is refused, or null when it may connect
      * @param linkOf makes the handler of the connection
      */
-    Greeting(
+    Handshake(
             long timeoutMs,
             Function<PeerIdentity, @Nullable String> refusal,
             BiFunction<Channel, PeerIdentity, Link> linkOf,
@@ -70,7 +70,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
         timeout =
                 ctx.executor()
                         .schedule(
-                                () -> fail(ctx, RpcStatus.UNREACHABLE, "no greeting in time"),
+                                () -> fail(ctx, RpcStatus.UNREACHABLE, "no handshake in time"),
                                 timeoutMs,
                                 TimeUnit.MILLISECONDS);
     }
@@ -87,7 +87,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
             if (handshake.isSuccess()) {
-                onHandshake(ctx);
+                onTlsHandshake(ctx);
             } else {
                 onBroken(ctx, handshake.cause());
             }
@@ -95,7 +95,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
         ctx.fireUserEventTriggered(event);
     }
 
-    private void onHandshake(ChannelHandlerContext ctx) {
+    private void onTlsHandshake(ChannelHandlerContext ctx) {
         String reason;
         try {
             var session = ctx.pipeline().get(SslHandler.class).engine().getSession();
@@ -139,7 +139,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
 
     private void onHello(ChannelHandlerContext ctx, RpcHeader hello) throws GarbledFrameException {
         if (identity == null || hello.getKind() != RpcHeader.Kind.HELLO) {
-            throw new GarbledFrameException("no greeting");
+            throw new GarbledFrameException("no handshake");
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
             fail(ctx, RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
@@ -167,7 +167,7 @@ final class Greeting extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        fail(ctx, RpcStatus.UNREACHABLE, "connection closed before the greeting");
+        fail(ctx, RpcStatus.UNREACHABLE, "connection closed before the handshake");
         ctx.fireChannelInactive();
     }
 

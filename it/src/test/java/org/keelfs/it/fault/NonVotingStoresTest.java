@@ -19,7 +19,7 @@ import org.keelfs.it.cluster.Tags;
 /** R12: stores that are older copies of themselves, and no majority beside them. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.FAULTS)
-final class MuteStoresTest {
+final class NonVotingStoresTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final int LEFT = 8;
 
