@@ -9,7 +9,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.config.ConfigException;
 import org.keelfs.rpc.RpcException;
 
-/** Exit codes of the command line. docs/OPERATIONS.md has the same table. */
+/** Exit codes of the command line. docs/operations/command-line.md lists them too. */
 public final class ExitCode {
     public static final int OK = 0;
 
