@@ -12,7 +12,6 @@ import java.util.List;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
-import org.keelfs.layout.ChunkChange;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.FileSize;
@@ -137,11 +136,6 @@ class InodeRulesTest extends NamespaceFixture {
             assertEquals(2L * CHUNK_BYTES, tables.inode(f).trimBound());
             assertEquals(512, attributes(f).allocatedSectors());
             assertEquals(2, tables.garbageAfter(0, 10).size());
-            assertNull(new ChunkChange.Trimmed(f).apply(tables));
-            assertEquals(2L * CHUNK_BYTES, tables.inode(f).trimBound(), "its writer may go on");
-            tables.putChunk(tables.chunk(tables.chunkAt(f, 1)).withLastWriter(0));
-            assertNull(new ChunkChange.Trimmed(f).apply(tables));
-            assertEquals(0, tables.inode(f).trimBound());
         }
 
         @Test

@@ -10,16 +10,12 @@ import java.util.List;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
-import org.keelfs.layout.ChunkChange;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
-import org.keelfs.register.WholeChunk;
 
 /** One test per rule of the man pages on names; what random commands seldom meet. */
 class NamespaceRulesTest extends NamespaceFixture {
@@ -450,32 +446,6 @@ class NamespaceRulesTest extends NamespaceFixture {
             done(unlink(InodeId.ROOT, "f"));
             assertNotNull(tables.garbage(chunk));
             assertNull(tables.garbage(copy.id()));
-        }
-
-        /** The nodes make the copy from what they have of the origin. */
-        @Test
-        void neitherACopyNorItsOriginLeavesItsNodesBeforeTheCopyIsOpen() {
-            InodeId f = file("f");
-            InodeId g = file("g");
-            ChunkId chunk = putReadChunk(f, 0);
-            done(clone(f, g, 0, 0, 1));
-            assertTrue(moves(chunk), "a frozen chunk without copies");
-            ChunkRow copy = tables.chunk(chunk).copy(new ChunkId(77), g, 0, 20, 21, 5);
-            Copies.put(tables, copy);
-            assertFalse(moves(chunk));
-            assertFalse(moves(copy.id()));
-            Copies.opened(tables, tables.chunk(copy.id()));
-            assertTrue(moves(chunk));
-            assertTrue(moves(copy.id()));
-        }
-
-        /** Moves the chunk from whatever node it is on to the next one. */
-        private boolean moves(ChunkId id) {
-            ChunkRow row = tables.chunk(id);
-            var next = new NodeId(row.replicas().nodes().getFirst().value() + 1);
-            var to = new ReplicaSet(List.of(next));
-            var sealed = WholeChunk.forReaders(id, row.epoch(), null);
-            return new ChunkChange.ChangeReplicas(sealed, row.replicas(), to).apply(tables) != null;
         }
 
         @Test

@@ -165,9 +165,10 @@ final class ArchitectureTest {
         @Test
         void theProcessesDoNotImportEachOther() {
             String[] client = packages("client..", "fuse..", "cli..");
-            apart(packages("node.."), packages("metadata.."));
+            String[] server = packages("metadata..", "layout..");
+            apart(packages("node.."), server);
             apart(packages("node.."), client);
-            apart(packages("metadata.."), client);
+            apart(server, client);
         }
 
         private static void apart(String[] one, String[] other) {
@@ -189,7 +190,8 @@ final class ArchitectureTest {
 
         @Test
         void commonImportsNoProcess() {
-            String[] processes = packages("node..", "metadata..", "client..", "fuse..", "cli..");
+            String[] processes =
+                    packages("node..", "metadata..", "layout..", "client..", "fuse..", "cli..");
             check(
                     noClasses()
                             .that()
