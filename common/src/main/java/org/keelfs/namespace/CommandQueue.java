@@ -12,7 +12,7 @@ import org.keelfs.model.InodeId;
 /**
  * Commands that a mount has answered to its programs and that the server does not know yet. They
  * are one sequence, sent in order, one batch at a time. So a crash of the mount loses a suffix and
- * never a command in the middle (DESIGN, "Names"). Confined to its driver's lock.
+ * never a command in the middle (DESIGN, "Metadata operations"). Confined to its driver's lock.
  *
  * <p>A command waits for nothing but the server. So full or silent storage nodes never hold up a
  * change of names.

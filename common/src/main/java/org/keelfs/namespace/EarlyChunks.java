@@ -7,7 +7,7 @@ import org.keelfs.model.SessionId;
 
 /**
  * Chunks of a file whose {@link CreateCommand} is still in the queue of its mount. With them the
- * bytes of a new file need not wait for its name (DESIGN, "Names").
+ * bytes of a new file need not wait for its name (DESIGN, "Metadata operations").
  *
  * <p>The file's number is in the pool of the session, so no other session can use the file. A pin
  * of the session keeps the chunks until the command arrives. If the command never arrives, the end

@@ -5,7 +5,7 @@ import org.keelfs.base.Invariant;
 /**
  * Inode numbers reserved for a session, so that it can create files before the server knows them.
  * There are two ranges. The session uses the numbers in ascending order, each at most once (DESIGN,
- * "Names"). A number that the session skips is never used.
+ * "Metadata operations"). A number that the session skips is never used.
  *
  * @param next first unused number of the present range
  * @param end behind its last number

@@ -9,7 +9,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes the kernel drop the caches that a lease covered: steps 2 and 3 of a recall (DESIGN, "A
- * lease that changes hands").
+ * lease recall").
  */
 final class KernelInvalidation {
     private static final Logger LOG = LoggerFactory.getLogger(KernelInvalidation.class);

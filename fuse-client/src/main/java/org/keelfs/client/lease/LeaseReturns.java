@@ -112,7 +112,7 @@ public final class LeaseReturns {
         session.execute(() -> kernel.invalidateData(inode, 0, 0));
     }
 
-    /** Runs all steps of a recall (DESIGN, "A lease that changes hands"). */
+    /** Runs all steps of a recall (DESIGN, "A lease recall"). */
     void giveBack(InodeId inode, LeaseEntry entry) {
         giveBack(inode, entry, new CountDownLatch(1));
     }

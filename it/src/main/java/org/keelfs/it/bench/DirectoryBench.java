@@ -130,37 +130,37 @@ public final class DirectoryBench {
 
     private List<Named> workloads() {
         return List.of(
-                new Named("write 1 MiB, fsync at the end", "MiB/s", this::sequentialWrite),
-                new Named("read 1 MiB, at another mount", "MiB/s", this::readElsewhere),
-                new Named("read 1 MiB, cached by the mount", "MiB/s", this::cachedRead),
-                new Named("read 4 KiB random, at another mount", "1/s", this::randomReadElsewhere),
-                new Named("the same, cached by the mount", "1/s", d -> randomRead(d, 1)),
-                new Named("the same, 4 jobs", "1/s", d -> randomRead(d, 4)),
-                new Named("write 4 KiB random, fdatasync each", "1/s", this::syncedWrite),
+                new Named("sequential write 1 MiB, final fsync", "MiB/s", this::sequentialWrite),
+                new Named("sequential read 1 MiB, cold cache", "MiB/s", this::readElsewhere),
+                new Named("sequential read 1 MiB, warm cache", "MiB/s", this::cachedRead),
+                new Named("random read 4 KiB, cold cache", "IOPS", this::randomReadElsewhere),
+                new Named("random read 4 KiB, warm cache", "IOPS", d -> randomRead(d, 1)),
+                new Named("random read 4 KiB, warm, 4 jobs", "IOPS", d -> randomRead(d, 4)),
+                new Named("random write 4 KiB + fdatasync", "IOPS", this::syncedWrite),
                 new Named("sqlite, synchronous=full", "tx/s", DirectoryBench::sqlite),
-                new Named("create 4 KiB files", "1/s", DirectoryBench::create),
-                new Named("create them in 4 threads", "1/s", DirectoryBench::createAtOnce),
-                new Named("stat, caches dropped", "1/s", d -> stat(d, true)),
-                new Named("stat, warm", "1/s", d -> stat(d, false)),
-                new Named("remove files", "1/s", DirectoryBench::remove),
-                shared("read files of the other mount", files -> files.read(Duration.ZERO)),
-                shared("read them 10 s later", files -> files.read(Duration.ofSeconds(10))),
-                shared("list them with attributes", SharedFiles::list),
-                shared("overwrite them", SharedFiles::overwrite),
-                shared("remove them", SharedFiles::remove),
+                new Named("create 4 KiB files", "ops/s", DirectoryBench::create),
+                new Named("create 4 KiB files, 4 threads", "ops/s", DirectoryBench::createAtOnce),
+                new Named("stat, kernel caches dropped", "ops/s", d -> stat(d, true)),
+                new Named("stat, warm cache", "ops/s", d -> stat(d, false)),
+                new Named("unlink", "ops/s", DirectoryBench::remove),
+                shared("cross-mount read, new files", files -> files.read(Duration.ZERO)),
+                shared("cross-mount read, after 10 s", files -> files.read(Duration.ofSeconds(10))),
+                shared("cross-mount readdir + stat", SharedFiles::list),
+                shared("cross-mount overwrite", SharedFiles::overwrite),
+                shared("cross-mount unlink", SharedFiles::remove),
                 new Named(
-                        "read its new file of 128 MiB",
+                        "cross-mount read, new 128 MiB file",
                         "MiB/s",
                         d -> new SharedFiles(d, elsewhere.getOrDefault(d, d)).readLarge()),
-                shared("append to one log in turn", SharedFiles::append),
-                shared("append to one log at once", SharedFiles::appendAtOnce),
-                shared("create in one directory at once", SharedFiles::create));
+                shared("shared append, alternating", SharedFiles::append),
+                shared("shared append, concurrent", SharedFiles::appendAtOnce),
+                shared("shared directory, concurrent create", SharedFiles::create));
     }
 
     /** Both mounts take part. */
     private Named shared(String name, SharedWorkload workload) {
         return new Named(
-                name, "1/s", d -> workload.run(new SharedFiles(d, elsewhere.getOrDefault(d, d))));
+                name, "ops/s", d -> workload.run(new SharedFiles(d, elsewhere.getOrDefault(d, d))));
     }
 
     /** Repeats a workload for a while. Returns the rate of its first round. */

@@ -76,7 +76,7 @@ public final class ManyFiles {
 
     private void step(int from, int to) throws IOException {
         steps.add(String.format(Locale.ROOT, "%,d", to));
-        note("files made, 1/s", fill(from, to, this::make));
+        note("create, files/s", fill(from, to, this::make));
         note("memory of the mount, MiB", peakMib("mount1"));
         note("memory of the metadata server, MiB", peakMib("metadata1"));
         note("memory of a node, MiB", peakMib("node1"));
@@ -94,10 +94,10 @@ public final class ManyFiles {
                         3 * SAMPLES,
                         Integer.MAX_VALUE,
                         n -> Files.exists(mount.resolve("absent" + n)));
-        note("stat of a random file, us", medianUs(SAMPLES, to, n -> Files.size(file(n))));
-        note("first read of a random file, us", medianUs(SAMPLES, to, this::check));
+        note("stat latency, us", medianUs(SAMPLES, to, n -> Files.size(file(n))));
+        note("first read latency, us", medianUs(SAMPLES, to, this::check));
         Action listing = n -> list(directory(n * PER_DIRECTORY), PER_DIRECTORY);
-        note("listing of 1,000 names, ms", medianUs(LISTINGS, to / PER_DIRECTORY, listing) / 1e3);
+        note("readdir of 1,000 entries, ms", medianUs(LISTINGS, to / PER_DIRECTORY, listing) / 1e3);
     }
 
     private void oneDirectory(int files) throws IOException {
@@ -108,7 +108,7 @@ public final class ManyFiles {
         double seconds = medianUs(1, 1, _ -> list(flat, files)) / 1e6;
         System.out.printf(
                 Locale.ROOT,
-                "One directory of %,d empty files: %,.0f made a second, listed in %.1f s by a mount of %.0f MiB.%n",
+                "One directory of %,d empty files: %,.0f creates/s, listed in %.1f s by a mount of %.0f MiB.%n",
                 files,
                 rate,
                 seconds,

@@ -1,6 +1,7 @@
 package org.keelfs.it.arch;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -8,6 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
@@ -19,7 +21,8 @@ import org.junit.jupiter.api.Test;
 /** Documents and code name only what is there. */
 final class DocumentTest {
     private static final int LINE_MAX = 100;
-    private static final List<String> PLACES =
+    private static final int README_WORDS_MAX = 900;
+    private static final List<String> SOURCES =
             List.of(
                     "common/src",
                     "docs",
@@ -31,7 +34,10 @@ final class DocumentTest {
                     "storage-node/src");
 
     private static final Pattern TYPE = Pattern.compile("\\b(?:[A-Z][a-z]+){2,}\\b");
-    private static final Pattern LINK = Pattern.compile("\\]\\(([^):#]+)\\)");
+    private static final Pattern QUOTED_TYPE = Pattern.compile("`((?:[A-Z][a-z]+){2,})`");
+    private static final Pattern LINK = Pattern.compile("\\]\\(([^):]+)\\)");
+    private static final Pattern HEADING = Pattern.compile("(?m)^#+ (.+)$");
+    private static final Pattern WORD = Pattern.compile("\\S*\\w\\S*");
     private static final Pattern SECTION = Pattern.compile("DESIGN, \"([^\"]+)\"");
     private static final Pattern DECISION = Pattern.compile("\\bdecisions?[ /](\\d{4})");
 
@@ -45,8 +51,8 @@ final class DocumentTest {
 
     @BeforeAll
     static void readAllFiles() throws IOException {
-        for (String place : PLACES) {
-            try (var files = Files.walk(ROOT.resolve(place))) {
+        for (String source : SOURCES) {
+            try (var files = Files.walk(ROOT.resolve(source))) {
                 for (Path file : files.filter(Files::isRegularFile).toList()) {
                     String text = Files.readString(file, StandardCharsets.ISO_8859_1);
                     FILES.put(ROOT.relativize(file).toString(), text);
@@ -57,19 +63,55 @@ final class DocumentTest {
 
     @Test
     void theDesignNamesTypesThatExist() {
-        eachMatch(
-                TYPE,
-                "docs/DESIGN.md"::equals,
-                (place, type) ->
-                        FILES.keySet().stream().anyMatch(f -> f.endsWith("/" + type + ".java")));
+        eachMatch(TYPE, "docs/DESIGN.md"::equals, (_, type) -> typeExists(type));
     }
 
     @Test
     void linksLeadSomewhere() {
-        eachMatch(
-                LINK,
-                name -> name.endsWith(".md"),
-                (place, link) -> Files.exists(ROOT.resolve(place).resolveSibling(link)));
+        eachMatch(LINK, name -> name.endsWith(".md"), DocumentTest::resolves);
+    }
+
+    private static boolean resolves(String from, String link) {
+        String[] parts = link.split("#", 2);
+        Path source = ROOT.resolve(from);
+        Path target = parts[0].isEmpty() ? source : source.resolveSibling(parts[0]).normalize();
+        if (parts.length == 1) {
+            return Files.exists(target);
+        }
+        return HEADING.matcher(FILES.getOrDefault(ROOT.relativize(target).toString(), ""))
+                .results()
+                .anyMatch(heading -> anchor(heading.group(1)).equals(parts[1]));
+    }
+
+    /** The anchor that GitHub gives to a heading. */
+    private static String anchor(String heading) {
+        return heading.toLowerCase(Locale.ROOT).replaceAll("[^\\w -]", "").replace(' ', '-');
+    }
+
+    @Test
+    void theIndexListsEveryPageOfOperations() {
+        String index = FILES.getOrDefault("docs/OPERATIONS.md", "");
+        assertEquals(
+                List.of(),
+                FILES.keySet().stream()
+                        .filter(name -> name.startsWith("docs/operations/"))
+                        .filter(name -> !index.contains("](" + name.replace("docs/", "") + ")"))
+                        .toList());
+    }
+
+    @Test
+    void theFrontPageStaysShort() {
+        long words = WORD.matcher(FILES.getOrDefault("README.md", "")).results().count();
+        assertTrue(words <= README_WORDS_MAX, "README.md has " + words + " words");
+    }
+
+    @Test
+    void theGuideForContributorsNamesTypesThatExist() {
+        eachMatch(QUOTED_TYPE, "docs/CONTRIBUTING.md"::equals, (_, type) -> typeExists(type));
+    }
+
+    private static boolean typeExists(String type) {
+        return FILES.keySet().stream().anyMatch(f -> f.endsWith("/" + type + ".java"));
     }
 
     @Test
@@ -99,7 +141,7 @@ final class DocumentTest {
     }
 
     private interface Check {
-        boolean holds(String place, String found);
+        boolean holds(String file, String found);
     }
 
     private void eachMatch(Pattern pattern, Predicate<String> where, Check check) {

@@ -163,7 +163,7 @@ public final class LeaseDriver implements LeaseEffects {
 
     /**
      * The command of this request is in the log at this position. Other sessions get leases on its
-     * inodes only when it is synced (DESIGN, "Names").
+     * inodes only when it is synced (DESIGN, "Metadata operations").
      */
     public void logged(long token, long position) {
         if (position <= log.syncedPosition()) {
