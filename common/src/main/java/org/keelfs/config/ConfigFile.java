@@ -93,7 +93,8 @@ public final class ConfigFile {
         return out.toString();
     }
 
-    private static Map<String, String> read(Path file) {
+    /** The settings in a file, by key, without defaults. Throws {@link ConfigException}. */
+    public static Map<String, String> read(Path file) {
         JsonNode root;
         try {
             root = YAML.readTree(Files.readString(file));

@@ -144,7 +144,7 @@ final class LocalCluster {
     // ---- settings ----
 
     /** The number that an earlier `up` was asked for, or 0. */
-    int earlier(String option) throws IOException {
+    int earlier(String option) {
         String text = ConfigFiles.setting(size(), option);
         return text.isEmpty() ? 0 : Integer.parseInt(text);
     }
@@ -241,7 +241,7 @@ final class LocalCluster {
     // ---- ports ----
 
     /** Whether a part takes connections. */
-    boolean isListening(String name) throws IOException {
+    boolean isListening(String name) {
         String port = ConfigFiles.setting(paths.config(name), "port");
         return ConfigFiles.isTaken(address(name), Integer.parseInt(port));
     }
@@ -253,7 +253,7 @@ final class LocalCluster {
     }
 
     /** The address of a part. A user may have changed it, so that other hosts reach the part. */
-    String address(String name) throws IOException {
+    String address(String name) {
         String all = System.getenv("KEELFS_HOST");
         String own = ConfigFiles.setting(paths.config(name), "host");
         return all != null ? all : own.isEmpty() ? LOCALHOST : own;
@@ -283,10 +283,10 @@ final class LocalCluster {
             int fresh = freePort();
             System.err.printf(
                     "%s: %s %s is taken by another program, using %d%n", name, key, port, fresh);
-            replace(paths.config(name), key, fresh);
+            ConfigFiles.changePort(paths.config(name), key, fresh);
             if (known) {
                 for (Path file : files.all()) {
-                    replace(file, "metadata-port", fresh);
+                    ConfigFiles.changePort(file, "metadata-port", fresh);
                 }
             }
         }
@@ -300,10 +300,5 @@ final class LocalCluster {
             AdminConnection.pause();
         }
         return true;
-    }
-
-    private static void replace(Path file, String key, int port) throws IOException {
-        String text = Files.readString(file, StandardCharsets.UTF_8);
-        write(file, text.replaceAll("(?m)^" + key + ": .*$", key + ": " + port));
     }
 }

@@ -1,5 +1,10 @@
 package org.keelfs.cli.host;
 
+import com.fasterxml.jackson.core.JsonLocation;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.io.JsonStringEncoder;
+import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -25,14 +30,15 @@ import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigException;
+import org.keelfs.config.ConfigFile;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * Configuration files of the parts on this host. A file that exists is never changed, because an
- * administrator may have changed it.
+ * Configuration files of the parts on this host. A file that exists is never written anew, because
+ * an administrator may have changed it.
  *
  * @param paths where they are
  */
@@ -70,7 +76,7 @@ public record ConfigFiles(InstallPaths paths) {
         return parts;
     }
 
-    private ServerProcess part(String name, String command) throws IOException {
+    private ServerProcess part(String name, String command) {
         Path config = paths.config(name);
         String store = setting(config, "data-dir");
         if (store.isEmpty()) {
@@ -100,17 +106,36 @@ public record ConfigFiles(InstallPaths paths) {
         }
     }
 
-    /** A setting of a configuration file, without quotes. Empty: there is none. */
-    public static String setting(Path file, String key) throws IOException {
-        String found = "";
-        if (Files.exists(file)) {
-            for (String line : Files.readAllLines(file)) {
-                if (line.startsWith(key + ": ")) {
-                    found = line.substring(key.length() + 2).strip().replaceAll("^\"|\"$", "");
+    /** A setting of a configuration file. Empty: the file or the setting is missing. */
+    public static String setting(Path file, String key) {
+        return Files.exists(file) ? ConfigFile.read(file).getOrDefault(key, "") : "";
+    }
+
+    /** Changes a port, if the file has this setting. Comments and all other text stay. */
+    public static void changePort(Path file, String key, int port) throws IOException {
+        if (setting(file, key).isEmpty()) {
+            return;
+        }
+        String text = Files.readString(file);
+        String changed = text;
+        try (JsonParser parser = new YAMLFactory().createParser(text)) {
+            // If the key comes twice, the last value counts, as in ConfigFile.
+            for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
+                if (token.isScalarValue() && key.equals(parser.currentName())) {
+                    changed =
+                            text.substring(0, index(text, parser.currentTokenLocation()))
+                                    + port
+                                    + text.substring(index(text, parser.currentLocation()));
                 }
             }
         }
-        return found;
+        String permissions = PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
+        AtomicFile.write(file, changed.getBytes(StandardCharsets.UTF_8), permissions);
+    }
+
+    /** The YAML parser counts code points, not chars. */
+    private static int index(String text, JsonLocation location) {
+        return text.offsetByCodePoints(0, Math.toIntExact(location.getCharOffset()));
     }
 
     /**
@@ -123,7 +148,7 @@ public record ConfigFiles(InstallPaths paths) {
                 "metadata1",
                 "metadata-server",
                 "name: metadata1",
-                "host: " + host,
+                "host: " + quoted(host),
                 "port: " + port,
                 more,
                 "authority: " + quoted(paths.pki()),
@@ -160,10 +185,10 @@ public record ConfigFiles(InstallPaths paths) {
                 "node" + number,
                 "storage-node",
                 "name: " + name,
-                "host: " + host,
+                "host: " + quoted(host),
                 "port: " + freePort(host, NODE_PORT),
                 rack.isEmpty() ? "# rack: rack1" : "rack: " + quoted(rack),
-                "hostname: " + host,
+                "hostname: " + quoted(host),
                 "data-dir: " + quoted(storeOn(disk)),
                 server.lines(),
                 identity(paths.nodePki(), name));
@@ -173,8 +198,10 @@ public record ConfigFiles(InstallPaths paths) {
     public int freePort(String host, int from) throws IOException {
         var known = new HashSet<String>();
         for (Path file : all()) {
-            for (String line : Files.readAllLines(file)) {
-                known.add(line.replaceFirst("^[a-z-]*port: ", ""));
+            for (var setting : ConfigFile.read(file).entrySet()) {
+                if (setting.getKey().endsWith("port")) {
+                    known.add(setting.getValue());
+                }
             }
         }
         int port = from;
@@ -205,7 +232,7 @@ public record ConfigFiles(InstallPaths paths) {
     /** Address of the metadata server. */
     public record Metadata(String host, int port) {
         public String lines() {
-            return "metadata-host: " + host + "\nmetadata-port: " + port;
+            return "metadata-host: " + quoted(host) + "\nmetadata-port: " + port;
         }
     }
 
@@ -300,7 +327,10 @@ public record ConfigFiles(InstallPaths paths) {
 
     /** A text of YAML in quotes. */
     public static String quoted(Object value) {
-        return '"' + value.toString().replace("\\", "\\\\").replace("\"", "\\\"") + '"';
+        // YAML has the escapes of JSON.
+        return '"'
+                + new String(JsonStringEncoder.getInstance().quoteAsString(value.toString()))
+                + '"';
     }
 
     /** Writes a configuration, unless it exists. */

@@ -13,6 +13,7 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.config.ConfigFile;
 
 /**
@@ -231,8 +232,8 @@ public final class Cluster implements AutoCloseable {
         Path point = Files.createDirectories(directory.resolve(part.replace("mount", "mnt")));
         String settings = Files.readString(config("mount1"));
         settings = settings.replace(data("mount1").toString(), data(part).toString());
-        settings = settings.replaceAll("(?m)^metrics-port: .*", "metrics-port: 0");
         Files.writeString(config(part), settings);
+        ConfigFiles.changePort(config(part), "metrics-port", 0);
         Files.writeString(directory.resolve("pid").resolve(part + ".dir"), point.toString());
         var command = new ArrayList<>(List.of("setsid"));
         command.addAll(network.enter());

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
+import org.keelfs.cli.host.ConfigFiles;
 
 /** Damages the store of a storage node that does not run, as a bad disk would. */
 public final class StoreDamage {
@@ -91,8 +92,7 @@ public final class StoreDamage {
     /** A metric that a part of the cluster shows now, or -1 if it does not answer. */
     public static double metric(Cluster cluster, String part, String name) {
         try (var client = HttpClient.newHttpClient()) {
-            String config = Files.readString(cluster.config(part));
-            String port = config.replaceAll("(?s).*metrics-port: (\\d+).*", "$1");
+            String port = ConfigFiles.setting(cluster.config(part), "metrics-port");
             var request =
                     HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/metrics"));
             String all = client.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();
