@@ -31,6 +31,9 @@ public final class DownCommand implements Callable<Integer> {
     /** Mounts give up after 30 s without progress. Mounts that hang longer are killed. */
     private static final long MOUNT_S = 45;
 
+    /** The metadata server waits so long for the storage nodes to end. */
+    private static final long NODES_FIRST_S = 4;
+
     private static final long SERVER_S = 8;
 
     /**
@@ -71,7 +74,10 @@ public final class DownCommand implements Callable<Integer> {
         return code;
     }
 
-    /** The mounts end first: they need the servers to save their data. */
+    /**
+     * The mounts end first: they need the servers to save their data. The storage nodes are next:
+     * their last heartbeat tells the metadata server where their logs end.
+     */
     private void stop(LocalCluster cluster, LocalProcesses parts)
             throws IOException, InterruptedException {
         boolean trained = System.getenv("KEELFS_AOT_TRAIN") != null;
@@ -86,6 +92,7 @@ public final class DownCommand implements Callable<Integer> {
             takeAway(cluster, name);
         }
         List<String> servers = new ArrayList<>(cluster.files().names("node"));
+        var _ = parts.askToEnd(servers, NODES_FIRST_S);
         servers.addAll(cluster.files().names("metadata"));
         for (String name : parts.end(servers, trained ? TRAINED_S : SERVER_S)) {
             tell(

@@ -118,6 +118,21 @@ final class LocalProcesses {
      * @return the killed parts
      */
     List<String> end(List<String> names, long seconds) throws IOException, InterruptedException {
+        List<String> left = askToEnd(names, seconds);
+        if (!left.isEmpty()) {
+            signal("KILL", left);
+            AdminConnection.pause();
+        }
+        return left;
+    }
+
+    /**
+     * Asks parts to stop, and waits.
+     *
+     * @return the parts that still run after this time
+     */
+    List<String> askToEnd(List<String> names, long seconds)
+            throws IOException, InterruptedException {
         signal("TERM", names);
         signal("CONT", names); // A stopped process cannot save anything.
         long beganNs = System.nanoTime();
@@ -126,8 +141,6 @@ final class LocalProcesses {
         while (!left.isEmpty()) {
             long waitedS = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
             if (waitedS >= seconds) {
-                signal("KILL", left);
-                AdminConnection.pause();
                 return left;
             }
             if (waitedS >= tellS) {

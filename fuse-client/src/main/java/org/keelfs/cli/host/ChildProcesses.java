@@ -126,6 +126,12 @@ public final class ChildProcesses implements Services {
             ending = true;
             left = List.copyOf(children);
         }
+        // The last heartbeat of a storage node needs the metadata server.
+        stop(left.stream().filter(child -> !child.part.isMetadataServer()).toList());
+        stop(left.stream().filter(child -> child.part.isMetadataServer()).toList());
+    }
+
+    private static void stop(List<Child> left) {
         left.forEach(child -> child.process.destroy());
         for (Child child : left) {
             try {

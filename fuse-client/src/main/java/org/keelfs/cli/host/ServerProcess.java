@@ -10,4 +10,9 @@ import java.nio.file.Path;
  * @param config its configuration
  * @param store its data
  */
-public record ServerProcess(String name, String command, Path config, Path store) {}
+public record ServerProcess(String name, String command, Path config, Path store) {
+    /** Otherwise it is a storage node. */
+    boolean isMetadataServer() {
+        return command.equals("metadata-server");
+    }
+}

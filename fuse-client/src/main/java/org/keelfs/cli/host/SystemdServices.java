@@ -33,8 +33,8 @@ public final class SystemdServices implements Services {
     public void start(ServerProcess part) throws IOException, InterruptedException {
         String unit = unitOf(part);
         Files.createDirectories(part.store());
-        String user = isServer(part) ? SERVER_USER : NODE_USER;
-        Path home = isServer(part) ? paths.data() : paths.nodePki();
+        String user = part.isMetadataServer() ? SERVER_USER : NODE_USER;
+        Path home = part.isMetadataServer() ? paths.data() : paths.nodePki();
         command("chown", "--recursive", user, home.toString(), part.store().toString());
         if (!part.store().startsWith(home)) {
             allow(unit, part.store());
@@ -43,12 +43,8 @@ public final class SystemdServices implements Services {
         started.put(part, unit);
     }
 
-    private static boolean isServer(ServerProcess part) {
-        return part.command().equals("metadata-server");
-    }
-
     private static String unitOf(ServerProcess part) {
-        return isServer(part)
+        return part.isMetadataServer()
                 ? "keelfs-metadata.service"
                 : "keelfs-node@" + part.name().replace("node", "") + ".service";
     }

@@ -235,13 +235,40 @@ final class UpDownTest {
     }
 
     @Test
-    void purgeLeavesNothing(
+    void aHealthyClusterLogsNoWarningAndPurgeLeavesNothing(
             @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
                     Path other) {
         try (var small = Cluster.builder().nodes(1).replicas(1).start(other.resolve("run"))) {
             small.shell("echo gone > gone", SHELL).orThrow();
+            small.down();
+            assertOrderlyEnd(small);
+            small.up();
+            assertEquals("gone\n", small.shell("cat gone", SHELL).orThrow());
+            small.down();
+            assertOrderlyEnd(small);
             small.down("--purge");
             assertFalse(Files.exists(small.directory()));
         }
+    }
+
+    private static void assertOrderlyEnd(Cluster ended) {
+        for (String part : ended.parts()) {
+            List<String> warnings =
+                    ended.log(part)
+                            .lines()
+                            .filter(line -> line.matches(".*(WARN|ERROR|\\[warning).*"))
+                            // The disk of this host may really be almost full.
+                            .filter(line -> !line.matches(".*ALERT.*(almost full|space is free).*"))
+                            .toList();
+            assertEquals(List.of(), warnings, part);
+        }
+        // A line begins with its time.
+        String node = lastLine(ended, "node1", "node1 stopped");
+        String server = lastLine(ended, "metadata1", "metadata1 stops");
+        assertTrue(node.compareTo(server) < 0, () -> node + "\n" + server);
+    }
+
+    private static String lastLine(Cluster ended, String part, String end) {
+        return ended.log(part).lines().filter(line -> line.endsWith(end)).toList().getLast();
     }
 }
