@@ -2,9 +2,9 @@ package org.keelfs.crypto;
 
 import java.nio.ByteBuffer;
 import java.security.SecureRandom;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import javax.crypto.SecretKey;
+import org.keelfs.base.BoundedMap;
 
 /**
  * The data key of one chunk, 32 bytes. Sectors are encrypted under keys that are derived from it,
@@ -25,13 +25,7 @@ public final class ChunkKey {
     private final byte[] bytes;
 
     /** By epoch, the oldest first. */
-    private final Map<Long, SecretKey> derived =
-            new LinkedHashMap<>() {
-                @Override
-                protected boolean removeEldestEntry(Map.Entry<Long, SecretKey> eldest) {
-                    return size() > DERIVED_MAX;
-                }
-            };
+    private final Map<Long, SecretKey> derived = BoundedMap.fifo(DERIVED_MAX);
 
     ChunkKey(byte[] bytes) {
         this.bytes = bytes;

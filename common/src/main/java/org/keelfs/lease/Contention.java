@@ -1,7 +1,7 @@
 package org.keelfs.lease;
 
-import java.util.LinkedHashMap;
 import java.util.Map;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.model.InodeId;
 
 /**
@@ -23,15 +23,7 @@ final class Contention {
 
     private record Watched(int handOvers, long lastNs) {}
 
-    private final Map<InodeId, Watched> watched =
-            new LinkedHashMap<>(16, 0.75f, true) {
-                private static final long serialVersionUID = 1L;
-
-                @Override
-                protected boolean removeEldestEntry(Map.Entry<InodeId, Watched> eldest) {
-                    return size() > WATCHED_MAX;
-                }
-            };
+    private final Map<InodeId, Watched> watched = BoundedMap.lru(WATCHED_MAX);
 
     /** The server recalls a lease for another session, and one of the two sessions writes. */
     void onHandOver(InodeId inode, long nowNs) {

@@ -1,7 +1,6 @@
 package org.keelfs.layout;
 
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +8,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
@@ -55,12 +55,18 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Beyond this number the oldest seal is forgotten early. About 150 bytes each. */
     private static final int SEALINGS_MAX = 50_000;
 
+    /** About 150 bytes each. */
+    private static final int HANDED_OVER_MAX = 20_000;
+
     private final LeaseTable leases;
     private final LayoutRules rules;
     private final LongSupplier epochs;
     private final Placer placer;
-    private final Map<ChunkId, Sealing> sealings = new LinkedHashMap<>();
-    private final Map<ChunkId, WholeChunk> handedOver = new HandedOver();
+    private final Map<ChunkId, Sealing> sealings = BoundedMap.fifo(SEALINGS_MAX);
+
+    /** The latest chunks that writers have handed over. All others need a fresh epoch. */
+    private final Map<ChunkId, WholeChunk> handedOver = BoundedMap.fifo(HANDED_OVER_MAX);
+
     private final Set<ChunkPosition> closed = new LinkedHashSet<>();
 
     /** Chunks whose replica set is about to change. A frozen chunk has several positions. */
@@ -68,19 +74,6 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     /** Requests for a closed position, or for a chunk whose set is about to change. */
     private List<R> behind = new ArrayList<>();
-
-    /** The latest chunks that writers have handed over. All others need a fresh epoch. */
-    private static final class HandedOver extends LinkedHashMap<ChunkId, WholeChunk> {
-        private static final long serialVersionUID = 1L;
-
-        /** About 150 bytes each. */
-        private static final int MAX = 20_000;
-
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<ChunkId, WholeChunk> eldest) {
-            return size() > MAX;
-        }
-    }
 
     /** Chooses nodes for a new chunk. */
     public interface Placer {
@@ -276,9 +269,6 @@ public final class LayoutTable<R extends ChunkRequest> {
                     var sealing = new Sealing(row.epoch(), request.session, inode, nowNs, hint);
                     sealings.remove(row.id());
                     sealings.put(row.id(), sealing);
-                    if (sealings.size() > SEALINGS_MAX) {
-                        sealings.remove(sealings.keySet().iterator().next());
-                    }
                 }
                 WholeChunk before = entry.getValue().before();
                 request.answers[i] =

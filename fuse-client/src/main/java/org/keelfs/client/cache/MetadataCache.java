@@ -3,10 +3,11 @@ package org.keelfs.client.cache;
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
-import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -57,7 +58,7 @@ public final class MetadataCache {
      * full, it prefers frequent entries to new ones. But a program that goes through a tree needs
      * the new ones. Guarded by itself.
      */
-    private final LinkedHashMap<InodeId, LastSeen> lastSeen = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<InodeId, LastSeen> lastSeen = BoundedMap.lru(LAST_SEEN_MAX);
 
     private final Cache<InodeId, Attributes> removed;
 
@@ -158,9 +159,6 @@ public final class MetadataCache {
     public void sawAt(InodeId inode, InodeId parent, Name name) {
         synchronized (lastSeen) {
             lastSeen.put(inode, new LastSeen(parent, name));
-            if (lastSeen.size() > LAST_SEEN_MAX) {
-                lastSeen.pollFirstEntry();
-            }
         }
     }
 

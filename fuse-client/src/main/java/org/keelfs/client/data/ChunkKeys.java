@@ -1,8 +1,9 @@
 package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
-import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.function.Supplier;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.crypto.ChunkKey;
 import org.keelfs.crypto.MasterKey;
@@ -17,7 +18,7 @@ final class ChunkKeys {
     private final MasterKey master;
 
     /** By their wrapped bytes. The least recently used key comes first. Guarded by this. */
-    private final LinkedHashMap<ByteBuffer, ChunkKey> keys = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<ByteBuffer, ChunkKey> keys = BoundedMap.lru(KEYS_MAX);
 
     ChunkKeys(MasterKey master) {
         this.master = master;
@@ -37,10 +38,6 @@ final class ChunkKeys {
     }
 
     private synchronized ChunkKey remembered(byte[] wrapped, Supplier<ChunkKey> missing) {
-        ChunkKey key = keys.computeIfAbsent(ByteBuffer.wrap(wrapped), _ -> missing.get());
-        if (keys.size() > KEYS_MAX) {
-            keys.pollFirstEntry();
-        }
-        return key;
+        return keys.computeIfAbsent(ByteBuffer.wrap(wrapped), _ -> missing.get());
     }
 }

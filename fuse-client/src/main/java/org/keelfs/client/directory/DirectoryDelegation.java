@@ -1,7 +1,7 @@
 package org.keelfs.client.directory;
 
-import java.util.LinkedHashMap;
 import java.util.Map;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -68,15 +68,7 @@ public final class DirectoryDelegation {
     private final Leases leases;
 
     private final DirectoryOperations directories;
-    private final Map<InodeId, Seen> seen =
-            new LinkedHashMap<>() {
-                private static final long serialVersionUID = 1L;
-
-                @Override
-                protected boolean removeEldestEntry(Map.Entry<InodeId, Seen> eldest) {
-                    return size() > REMEMBERED_MAX;
-                }
-            };
+    private final Map<InodeId, Seen> seen = BoundedMap.fifo(REMEMBERED_MAX);
 
     public DirectoryDelegation(
             Leases leases, NamespaceWriter writer, DirectoryOperations directories) {

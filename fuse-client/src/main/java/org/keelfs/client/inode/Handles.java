@@ -1,9 +1,10 @@
 package org.keelfs.client.inode;
 
-import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.model.InodeId;
 
@@ -42,7 +43,7 @@ public final class Handles {
     private final ConcurrentHashMap<Long, Long> ends = new ConcurrentHashMap<>();
 
     /** The least recently used page comes first. Guarded by this. */
-    private final LinkedHashMap<Long, DirectoryPage> pages = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<Long, DirectoryPage> pages = BoundedMap.lru(PAGES_MAX);
 
     private final AtomicLong next = new AtomicLong(NONE + 1);
 
@@ -81,9 +82,6 @@ public final class Handles {
     public synchronized void keepPage(long number, DirectoryPage page) {
         beginStream(number, page.lastPosition());
         pages.put(number, page);
-        if (pages.size() > PAGES_MAX) {
-            pages.pollFirstEntry();
-        }
     }
 
     /** The directory handle is closed, or reads from the start again. */

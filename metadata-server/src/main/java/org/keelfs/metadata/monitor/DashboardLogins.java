@@ -7,12 +7,12 @@ import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Base64;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
@@ -31,8 +31,8 @@ final class DashboardLogins {
 
     private final Predicate<PeerIdentity> revoked;
     private final SecureRandom random = new SecureRandom();
-    private final Map<String, Grant> tokens = new LinkedHashMap<>();
-    private final Map<String, Grant> logins = new LinkedHashMap<>();
+    private final Map<String, Grant> tokens = BoundedMap.fifo(GRANTS_MAX);
+    private final Map<String, Grant> logins = BoundedMap.fifo(GRANTS_MAX);
 
     /**
      * @param revoked whether the certificate of this holder is revoked
@@ -62,9 +62,6 @@ final class DashboardLogins {
     private String add(Map<String, Grant> grants, PeerIdentity user, long ns) {
         long nowNs = System.nanoTime();
         grants.values().removeIf(grant -> nowNs - grant.untilNs >= 0);
-        if (grants.size() >= GRANTS_MAX) {
-            grants.remove(grants.keySet().iterator().next());
-        }
         String secret = secret();
         grants.put(secret, new Grant(user, nowNs + ns));
         return secret;
