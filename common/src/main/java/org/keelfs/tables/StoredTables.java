@@ -151,10 +151,7 @@ public final class StoredTables implements Tables {
 
     @Override
     public void putMapEntry(InodeId inode, ChunkMapEntry entry) {
-        keys.put(
-                Family.MAP,
-                Keys.ofChunkAt(inode.value(), entry.index()),
-                RowCodec.encode(entry));
+        keys.put(Family.MAP, Keys.ofChunkAt(inode.value(), entry.index()), RowCodec.encode(entry));
     }
 
     @Override

@@ -32,6 +32,8 @@ import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
+import org.keelfs.metadata.fsck.ReplicaQuery;
+import org.keelfs.metadata.fsck.RowRepairs;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.gc.RemovalDriver;
@@ -43,16 +45,18 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
-import org.keelfs.metadata.nodes.UnreportedWrites;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.Blockers;
 import org.keelfs.metadata.service.ClusterService;
 import org.keelfs.metadata.service.ClusterStatus;
 import org.keelfs.metadata.service.MetadataService;
+import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NodeOrders;
 import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
@@ -73,9 +77,9 @@ import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.slf4j.Logger;
@@ -203,92 +207,67 @@ public final class RunningServer implements AutoCloseable {
         Clock clock = Clock.SYSTEM;
         LocalLog log = base.log();
         Executor executor = base.executor();
+        ServerDisk disk = base.disk();
+        var context = new ServiceContext(log, executor, clock);
         var epochs = ReserveEpochsCommand.epochsOf(log);
         long incarnation = epochs.first();
         var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
         var census = new ReplicaCensus(log, nodes, clock);
         var sessions = new Sessions(config.sessionsMax());
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
-        var issuer = issuer(base);
+        var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
         var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
-        var unreported = new UnreportedWrites(log, clock, table, nodes);
-        var ends = new SessionEnds(log, executor, sessions, locks, removals, unreported);
+        var missedWrites = new MissedWriteTracker(log, clock, table, nodes);
+        var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, log, clock, ends, neighbours, executor);
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
         var garbage = garbage(base, nodes, epochs, fencer, healer);
-        var submits = new SubmitService(log, executor, leases, epochs, fencer, ends, incarnation);
+        var submits = new SubmitService(context, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions(log, sessions, leases);
         startTicks(base, timer, leases::tick, locks::tick);
-        var certificates = certificates(base, sessions, leases);
+        var certificates = certificates(context, sessions, leases);
         LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
-        Fsck fsck = fsck(base, nodes, links, issuer, leases, healer, garbage, epochs, marks);
+        var query = new ReplicaQuery(clock, nodes, links, issuer);
+        var repairs = new RowRepairs(log, executor, clock, leases);
+        var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
+        var fsck = new Fsck(checked, fsckThread(), garbage);
         var probes = new NodeProbes(executor, clock, nodes, links);
-        var orders = new NodeOrders(log, executor, clock, nodes, census, probes, healer);
+        var orders = new NodeOrders(context, nodes, census, probes, healer);
         startTicks(base, timer, layouts::tick, removals::tick, census::tick);
         startTicks(base, timer, healer::tick, fsck::tick, probes::tick);
         startWatchdog(base.serial(), timer);
         register(table, leases, submits);
-        ServerDisk disk = base.disk();
         var status = new ClusterStatus(log, clock, nodes, table, census, healer, sessions, disk);
         var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
-        return new MetadataService(
-                base.serial(),
-                log,
-                sessions,
-                leases,
-                locks,
-                layouts,
-                new SessionService(
-                        log,
-                        executor,
-                        sessions,
-                        new SessionService.Times(config.leaseTermMs(), config.renewMs()),
-                        ends,
-                        leases,
-                        layouts,
-                        nodes,
-                        issuer,
-                        disk,
-                        incarnation),
-                new ReadService(log, leases, neighbours),
-                submits,
-                clusterService(base, nodes, healer, status, waits, sessions),
-                nodeService(base, epochs, nodes, orders, garbage, issuer, healer, marks),
-                fsck,
-                certificates,
-                marks,
-                disk,
-                incarnation);
+        var cluster =
+                new ClusterService(context, nodes, healer, status, waits, sessions, healingRate());
+        var terms = new SessionService.Terms(config.leaseTermMs(), config.renewMs(), incarnation);
+        var sessionService =
+                new SessionService(context, sessions, terms, ends, leases, layouts, disk);
+        var reads = new ReadService(log, leases, neighbours);
+        var routes = new RpcRoutes();
+        new MountService(log, sessionService, reads, submits, layouts, locks, cluster)
+                .addTo(routes);
+        new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
+        orders.addTo(routes);
+        cluster.addTo(routes);
+        fsck.addTo(routes);
+        certificates.addTo(routes);
+        return new MetadataService(base.serial(), routes, leases, marks);
     }
 
-    private ClusterService clusterService(
-            Base base,
-            NodeTable nodes,
-            Healer healer,
-            ClusterStatus status,
-            Blockers waits,
-            Sessions sessions) {
-        return new ClusterService(
-                base.log(),
-                base.executor(),
-                Clock.SYSTEM,
-                nodes,
-                healer,
-                status,
-                waits,
-                sessions,
-                healingRate());
-    }
-
-    private CapabilityIssuer issuer(Base base) {
-        var signer = new CapabilitySigner(base.keys());
-        return new CapabilityIssuer(signer, Clock.SYSTEM, config.capabilityMs());
+    private ExecutorService fsckThread() {
+        ExecutorService thread =
+                Executors.newSingleThreadExecutor(
+                        Thread.ofPlatform().daemon().name("metadata-fsck").factory());
+        opened(thread::shutdownNow);
+        return thread;
     }
 
     private static Garbage garbage(
@@ -333,20 +312,18 @@ public final class RunningServer implements AutoCloseable {
                 ByteString.fromHex(readIdentity().self().subject()));
     }
 
-    private CertificateService certificates(Base base, Sessions sessions, LeaseDriver leases)
-            throws IOException {
+    private CertificateService certificates(
+            ServiceContext context, Sessions sessions, LeaseDriver leases) throws IOException {
         var parts =
                 AuthorityParts.start(
                         config,
                         this::readIdentity,
                         transport,
-                        base.log(),
-                        base.executor(),
+                        context.log(),
+                        context.executor(),
                         open::push);
         return new CertificateService(
-                base.log(),
-                base.executor(),
-                Clock.SYSTEM,
+                context,
                 sessions,
                 leases,
                 parts.signing(),
@@ -393,59 +370,6 @@ public final class RunningServer implements AutoCloseable {
 
     private long healingRate() {
         return (long) config.healMibPerSecond() << 20;
-    }
-
-    private NodeService nodeService(
-            Base base,
-            Epochs epochs,
-            NodeTable nodes,
-            NodeOrders orders,
-            Garbage garbage,
-            CapabilityIssuer issuer,
-            Healer healer,
-            LogMarks marks) {
-        return new NodeService(
-                base.log(),
-                base.executor(),
-                Clock.SYSTEM,
-                nodes,
-                orders,
-                garbage,
-                epochs,
-                base.keys(),
-                issuer,
-                healer,
-                marks,
-                config.heartbeatMs());
-    }
-
-    private Fsck fsck(
-            Base base,
-            NodeTable nodes,
-            NodeLinks links,
-            CapabilityIssuer issuer,
-            LeaseDriver leases,
-            Healer healer,
-            Garbage garbage,
-            Epochs epochs,
-            LogMarks marks) {
-        ExecutorService thread =
-                Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("metadata-fsck").factory());
-        opened(thread::shutdownNow);
-        return new Fsck(
-                base.log(),
-                base.executor(),
-                thread,
-                Clock.SYSTEM,
-                nodes,
-                links,
-                issuer,
-                leases,
-                healer,
-                garbage,
-                epochs,
-                marks);
     }
 
     private LeaseTableConfig leaseTimes() {

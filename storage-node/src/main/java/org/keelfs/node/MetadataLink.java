@@ -1,41 +1,28 @@
 package org.keelfs.node;
 
-import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
-import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.service.DropService;
 import org.keelfs.node.service.SectorService;
-import org.keelfs.node.service.ServerClock;
-import org.keelfs.node.store.SectorStore;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.security.capability.CapabilityVerifier;
-import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.NonVotingCodec;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
-import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
-import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
-import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,17 +67,11 @@ final class MetadataLink implements AutoCloseable {
      */
     private static final int REPORT_CHUNKS = 4_096;
 
-    private final StorageNodeConfig config;
-    private final int port;
     private final RpcClient server;
-    private final SectorStore store;
-    private final ChunkIndex index;
+    private final StoreReports reports;
+    private final PeerChecks peers;
     private final SectorService sectors;
     private final DropService drops;
-    private final CapabilityVerifier verifier;
-    private final ServerClock clock;
-    private final Consumer<HeartbeatRequest.Builder> disk;
-    private final Consumer<Map<String, Long>> refuse;
     private final Consumer<Throwable> onFatal;
     private final ServerState kept;
     private final Thread thread;
@@ -114,37 +95,21 @@ final class MetadataLink implements AutoCloseable {
     /** The last answer ordered many chunks to be dropped, so there may be more. */
     private boolean dropping;
 
-    /**
-     * @param disk adds to a heartbeat what the server should know of the disk
-     * @param refuse gets all revoked certificates: by name, those issued up to this time
-     */
     MetadataLink(
-            StorageNodeConfig config,
-            int port,
             RpcClient server,
-            SectorStore store,
-            ChunkIndex index,
+            StoreReports reports,
+            PeerChecks peers,
             SectorService sectors,
             DropService drops,
-            CapabilityVerifier verifier,
-            ServerClock clock,
-            Consumer<HeartbeatRequest.Builder> disk,
-            Consumer<Map<String, Long>> refuse,
             Consumer<Throwable> onFatal) {
-        this.config = config;
-        this.port = port;
         this.server = server;
-        this.store = store;
-        this.index = index;
+        this.reports = reports;
+        this.peers = peers;
         this.sectors = sectors;
         this.drops = drops;
-        this.verifier = verifier;
-        this.clock = clock;
-        this.disk = disk;
-        this.refuse = refuse;
         this.onFatal = onFatal;
-        this.kept = new ServerState(config.dataDir());
-        refuseRevoked();
+        this.kept = new ServerState(reports.config().dataDir());
+        peers.revoke(kept.revocations());
         this.thread = new Thread(this::run, "metadata-link");
         thread.setDaemon(true);
         thread.start();
@@ -195,40 +160,20 @@ final class MetadataLink implements AutoCloseable {
     }
 
     private void register() throws InterruptedException, IOException {
-        var identity = store.identity();
-        var reply =
-                call(
-                        RpcMethod.REGISTER_NODE,
-                        kept.show(RegisterNodeRequest.newBuilder())
-                                .setName(config.name())
-                                .setHost(config.reachableHost())
-                                .setPort(port)
-                                .setRack(config.rack())
-                                .setHostname(config.failsWith())
-                                .setStoreIdentity(ByteString.copyFrom(identity.identity()))
-                                .setTotalBytes(store.totalBytes())
-                                .setFreeBytes(store.freeBytes())
-                                .setLogDamaged(identity.logDamaged())
-                                .addAllStarts(identity.starts())
-                                .setLogEnd(store.logEnd())
-                                .setChunks(index.chunkCount())
-                                .setLastNode(identity.node())
-                                .setRegistration(identity.registration())
-                                .setNewStore(config.newStore())
-                                .setNonVoting(NonVotingCodec.encode(identity.nonVoting()))
-                                .build(),
-                        RegisterNodeReply.parser());
+        var request = kept.show(reports.registration()).build();
+        var reply = call(RpcMethod.REGISTER_NODE, request, RegisterNodeReply.parser());
         if (!reply.getRefused().isEmpty()) {
             onRefused(reply.getRefused(), reply.getBusy());
             return;
         }
         kept.onMark(reply.getMark());
         revokedMs = 0; // Another database may count otherwise.
-        store.registered(
-                reply.getNode(),
-                NonVotingCodec.decode(reply.getNonVoting()),
-                reply.getRegistration());
-        learn(reply.getServerTimeMs(), reply.getKeysList());
+        reports.store()
+                .registered(
+                        reply.getNode(),
+                        NonVotingCodec.decode(reply.getNonVoting()),
+                        reply.getRegistration());
+        peers.learn(reply.getServerTimeMs(), reply.getKeysList());
         node = reply.getNode();
         heartbeatMs = reply.getHeartbeatMs() > 0 ? reply.getHeartbeatMs() : heartbeatMs;
         sectors.onRegistered(node);
@@ -265,18 +210,7 @@ final class MetadataLink implements AutoCloseable {
         dropping = false;
         var dropped = drops.dropped();
         var request =
-                HeartbeatRequest.newBuilder()
-                        .setNode(node)
-                        .setStoreIdentity(ByteString.copyFrom(store.identity().identity()))
-                        .setTotalBytes(store.totalBytes())
-                        .setFreeBytes(store.freeBytes())
-                        .setChunks(index.chunkCount())
-                        .addAllDropped(dropped)
-                        .addAllDamaged(index.damagedChunks(MessageLimits.TOLD_CHUNKS_MAX))
-                        .setStart(store.identity().start())
-                        .setRevokedMs(revokedMs)
-                        .setLogEnd(store.logEnd());
-        disk.accept(request);
+                reports.heartbeat().setNode(node).addAllDropped(dropped).setRevokedMs(revokedMs);
         var reply = call(RpcMethod.HEARTBEAT, request.build(), HeartbeatReply.parser());
         if (!reply.getRefused().isEmpty()) {
             end(Errno.EBUSY, reply.getRefused());
@@ -287,10 +221,10 @@ final class MetadataLink implements AutoCloseable {
             register();
             return;
         }
-        learn(reply.getServerTimeMs(), reply.getKeysList());
+        peers.learn(reply.getServerTimeMs(), reply.getKeysList());
         if (reply.getRevocationsCount() > 0) {
             revokedMs = kept.onRevocations(reply.getRevocationsList()) ? reply.getRevokedMs() : 0;
-            refuseRevoked();
+            peers.revoke(kept.revocations());
         }
         kept.onMark(reply.getMark());
         drops.onTold(dropped);
@@ -298,24 +232,8 @@ final class MetadataLink implements AutoCloseable {
         dropping = reply.getDropsCount() >= MANY_DROPS;
     }
 
-    private void refuseRevoked() {
-        refuse.accept(
-                kept.revocations().stream()
-                        .collect(
-                                Collectors.toMap(
-                                        Revocation::getName, Revocation::getUntilMs, Math::max)));
-    }
-
-    private void learn(long serverTimeMs, List<NodeKey> keys) {
-        clock.onServerTime(serverTimeMs);
-        if (!keys.isEmpty()) {
-            verifier.useKeys(keys);
-        }
-    }
-
     private void report() throws InterruptedException {
-        List<Long> chunks =
-                Arrays.stream(index.chunksFrom(reportFrom, REPORT_CHUNKS)).boxed().toList();
+        List<Long> chunks = reports.chunksFrom(reportFrom, REPORT_CHUNKS);
         boolean last = chunks.size() < REPORT_CHUNKS;
         var request =
                 ChunkReportRequest.newBuilder().setNode(node).addAllChunks(chunks).setLast(last);
@@ -350,7 +268,7 @@ final class MetadataLink implements AutoCloseable {
         if (dropping) {
             return DROPPING_HEARTBEAT_MS;
         }
-        return store.freeBytes() < FULL_BYTES ? FULL_HEARTBEAT_MS : Long.MAX_VALUE;
+        return reports.store().freeBytes() < FULL_BYTES ? FULL_HEARTBEAT_MS : Long.MAX_VALUE;
     }
 
     private boolean awaitStop() throws InterruptedException {

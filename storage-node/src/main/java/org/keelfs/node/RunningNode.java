@@ -139,21 +139,16 @@ public final class RunningNode implements AutoCloseable {
             if (config.metricsPort() >= 0) {
                 open.push(endpoint(config.metricsPort(), metrics));
             }
-            open.push(
-                    new MetadataLink(
+            var reports =
+                    new StoreReports(
                             config,
                             listener.address().getPort(),
-                            metadataServer(),
                             store,
                             index,
-                            sectors,
-                            drops,
-                            verifier,
-                            clock,
                             heartbeat ->
-                                    describe(heartbeat, store, index, scrubber, files.errors()),
-                            transport::revoke,
-                            onFatal));
+                                    describe(heartbeat, store, index, scrubber, files.errors()));
+            var peers = new PeerChecks(verifier, clock, transport::revoke);
+            open.push(new MetadataLink(metadataServer(), reports, peers, sectors, drops, onFatal));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;

@@ -52,26 +52,17 @@ final class AttributeOperations {
     private final int chunkBytes;
     final TruncateBarrier truncateBarrier;
 
-    AttributeOperations(
-            Leases leases,
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
-            Clock clock,
-            InodeReader reader,
-            WriteBacks writeBacks,
-            int chunkBytes) {
-        this.leases = leases;
-        this.writer = writer;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
+    AttributeOperations(VfsParts parts, Clock clock, WriteBacks writeBacks, int chunkBytes) {
+        this.leases = parts.leases();
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.data = parts.data();
+        this.states = parts.states();
         this.clock = clock;
-        this.reader = reader;
+        this.reader = parts.reader();
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;
-        this.truncateBarrier = new TruncateBarrier(leases.deadlines());
+        this.truncateBarrier = new TruncateBarrier(parts.leases().deadlines());
     }
 
     /** Attributes for the answer to GETATTR. */

@@ -56,20 +56,12 @@ final class CopyOperations {
 
     private record WholeChunks(Range range, long source, long target, int count) {}
 
-    CopyOperations(
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
-            InodeReader reader,
-            FileOperations files,
-            WriteBacks writeBacks,
-            int chunkBytes) {
-        this.writer = writer;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
-        this.reader = reader;
+    CopyOperations(VfsParts parts, FileOperations files, WriteBacks writeBacks, int chunkBytes) {
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.data = parts.data();
+        this.states = parts.states();
+        this.reader = parts.reader();
         this.files = files;
         this.writeBacks = writeBacks;
         this.chunkBytes = chunkBytes;

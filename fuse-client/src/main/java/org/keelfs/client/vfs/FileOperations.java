@@ -45,25 +45,21 @@ final class FileOperations {
     private final FreeSpace freeSpace;
 
     FileOperations(
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
+            VfsParts parts,
             Clock clock,
             Handles handles,
             KernelCache kernel,
-            InodeReader reader,
             WriteBacks writeBacks,
             LockOperations locks,
             FreeSpace freeSpace) {
-        this.writer = writer;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.data = parts.data();
+        this.states = parts.states();
         this.clock = clock;
         this.handles = handles;
         this.kernel = kernel;
-        this.reader = reader;
+        this.reader = parts.reader();
         this.writeBacks = writeBacks;
         this.locks = locks;
         this.freeSpace = freeSpace;

@@ -62,25 +62,21 @@ final class NamespaceOperations {
     private final DirectoryDelegation delegation;
 
     NamespaceOperations(
-            Leases leases,
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileStates states,
+            VfsParts parts,
             NamespaceClient namespace,
             KernelNames kernelNames,
             MovedFiles moved,
-            InodeReader reader,
             DirectoryPrefetcher ahead,
             OpenOperations files,
             DirectoryDelegation delegation) {
-        this.leases = leases;
-        this.writer = writer;
-        this.cache = cache;
-        this.states = states;
+        this.leases = parts.leases();
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.states = parts.states();
         this.namespace = namespace;
         this.kernelNames = kernelNames;
         this.moved = moved;
-        this.reader = reader;
+        this.reader = parts.reader();
         this.ahead = ahead;
         this.files = files;
         this.delegation = delegation;

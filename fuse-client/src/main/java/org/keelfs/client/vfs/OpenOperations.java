@@ -1,14 +1,11 @@
 package org.keelfs.client.vfs;
 
-import java.util.List;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.api.Opened;
 import org.keelfs.client.cache.MetadataCache;
-import org.keelfs.client.data.FileData;
 import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.AccessTimes;
 import org.keelfs.client.inode.FileState;
@@ -18,7 +15,6 @@ import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.Pins;
-import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.kernel.LatestLookups;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
@@ -26,11 +22,10 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 
-/** open(2) and close(2) of files. */
+/** open(2) of files. */
 final class OpenOperations {
     private final Leases leases;
     private final MetadataCache cache;
-    private final FileData data;
     private final FileStates states;
     private final Handles handles;
     private final InodeReader reader;
@@ -39,36 +34,24 @@ final class OpenOperations {
     private final Pins pins;
     private final DirectoryPrefetcher ahead;
     private final LatestLookups latestLookups;
-    private final UnlinkGrace kept;
-    private final FreeSpace freeSpace;
 
     OpenOperations(
-            Leases leases,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
-            Pins pins,
+            VfsParts parts,
             Handles handles,
-            InodeReader reader,
             AttributeOperations attributeOperations,
             AccessTimes accessTimes,
             DirectoryPrefetcher ahead,
-            LatestLookups latestLookups,
-            UnlinkGrace kept,
-            FreeSpace freeSpace) {
-        this.leases = leases;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
+            LatestLookups latestLookups) {
+        this.leases = parts.leases();
+        this.cache = parts.cache();
+        this.states = parts.states();
         this.handles = handles;
-        this.reader = reader;
+        this.reader = parts.reader();
         this.attributeOperations = attributeOperations;
         this.accessTimes = accessTimes;
-        this.pins = pins;
+        this.pins = parts.pins();
         this.ahead = ahead;
         this.latestLookups = latestLookups;
-        this.kept = kept;
-        this.freeSpace = freeSpace;
     }
 
     /** Whether another mount has removed the last name of a file that is not open here. */
@@ -154,71 +137,5 @@ final class OpenOperations {
         state.onOpen(writes, cached);
         var handle = new FileHandle(state.inode, flags, cached, state.errors.toldBefore());
         return new Opened(handles.add(handle), !direct, direct, direct);
-    }
-
-    /**
-     * close(2): reports lost bytes, and a write-back that fails at the moment. Waits for write-back
-     * only when space is short. The errors stay for fsync(2): a child process closes inherited
-     * descriptors at its end, and ignores the answer.
-     */
-    void flush(Call call, InodeId inode, long handle) {
-        FileHandle open = handles.file(handle);
-        if (open == null || !open.isWritable()) {
-            return;
-        }
-        FsException failure = storeIfSpaceIsShort(call, inode);
-        try (FileState state = states.locked(call, inode)) {
-            Errno error = state.errors.after(open.errorsSeen);
-            if (error != null) {
-                throw state.lostWrite(error);
-            }
-        }
-        if (failure != null) {
-            throw failure;
-        }
-    }
-
-    /** Returns why the bytes of the file cannot be stored at the moment, or null. */
-    private @Nullable FsException storeIfSpaceIsShort(Call call, InodeId inode) {
-        Errno failure = data.failure(inode);
-        if (failure != null && failure != Errno.ENOSPC) {
-            return new FsException(failure, inode + ": write-back fails, and is tried again");
-        }
-        if (!data.isDirty(inode) || !freeSpace.isShort(call)) {
-            return null;
-        }
-        call.beforeWait();
-        try {
-            data.flush(inode);
-            return null;
-        } catch (FsException e) {
-            return e;
-        }
-    }
-
-    void release(Call call, InodeId inode, long handle) {
-        FileHandle open = handles.file(handle);
-        if (open == null) {
-            return;
-        }
-        FileState free = states.tryLocked(inode);
-        if (free == null) {
-            call.beforeWait();
-        }
-        boolean unpin;
-        // No program waits for this call. A failure would leave the file open for ever.
-        try (FileState state = free != null ? free : states.locked(inode)) {
-            if (state.handles.isPinned()) {
-                call.beforeWait();
-            }
-            var _ = handles.removeFile(handle);
-            if (state.pages.mayExist()) {
-                leases.onCachedHandleClosing(inode);
-            }
-            unpin = state.onRelease(open.isWritable(), open.cached);
-        }
-        if (unpin) {
-            kept.unpin(List.of(inode));
-        }
     }
 }

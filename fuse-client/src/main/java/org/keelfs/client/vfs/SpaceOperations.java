@@ -44,20 +44,18 @@ final class SpaceOperations {
     private volatile StatfsReply statfs = StatfsReply.getDefaultInstance();
 
     SpaceOperations(
-            FileData data,
-            FileStates states,
+            VfsParts parts,
             Clock clock,
             NamespaceClient namespace,
             KernelCache kernel,
-            InodeReader reader,
             FileOperations files,
             WriteBacks writeBacks) {
-        this.data = data;
-        this.states = states;
+        this.data = parts.data();
+        this.states = parts.states();
         this.clock = clock;
         this.namespace = namespace;
         this.kernel = kernel;
-        this.reader = reader;
+        this.reader = parts.reader();
         this.files = files;
         this.writeBacks = writeBacks;
     }

@@ -50,25 +50,20 @@ final class UnlinkRenameOperations {
     private final FreeSpace freeSpace;
 
     UnlinkRenameOperations(
-            Leases leases,
-            NamespaceWriter writer,
-            MetadataCache cache,
-            FileData data,
-            FileStates states,
-            Pins pins,
+            VfsParts parts,
             NamespaceOperations names,
             WriteBacks writeBacks,
             DirectoryDelegation delegation,
             UnlinkGrace kept,
             DirectoryPrefetcher prefetcher,
             FreeSpace freeSpace) {
-        this.leases = leases;
-        this.writer = writer;
-        this.cache = cache;
-        this.data = data;
-        this.states = states;
+        this.leases = parts.leases();
+        this.writer = parts.writer();
+        this.cache = parts.cache();
+        this.data = parts.data();
+        this.states = parts.states();
         this.names = names;
-        this.pins = pins;
+        this.pins = parts.pins();
         this.writeBacks = writeBacks;
         this.delegation = delegation;
         this.kept = kept;

@@ -74,6 +74,7 @@ public final class Vfs implements FileSystem {
     private final InodeReader reader;
     private final AttributeOperations attributes;
     private final OpenOperations opens;
+    private final CloseOperations closes;
     private final FileOperations files;
     private final SpaceOperations space;
     private final CopyOperations copies;
@@ -122,11 +123,10 @@ public final class Vfs implements FileSystem {
         int chunkBytes = session.volume().getChunkBytes();
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         var pins = new Pins(leases, writer, cache, data, states);
+        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins);
         this.sizes = new WriteBacks(writer, data, states, pins);
         this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
-        this.attributes =
-                new AttributeOperations(
-                        leases, writer, cache, data, states, clock, reader, sizes, chunkBytes);
+        this.attributes = new AttributeOperations(parts, clock, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
         this.directories =
                 new DirectoryOperations(
@@ -136,67 +136,22 @@ public final class Vfs implements FileSystem {
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
-        this.opens = newOpenOperations(pins, freeSpace);
-        this.files =
-                new FileOperations(
-                        writer, cache, data, states, clock, handles, kernel, reader, sizes, locks,
-                        freeSpace);
-        this.space = new SpaceOperations(data, states, clock, meta, kernel, reader, files, sizes);
-        this.copies =
-                new CopyOperations(writer, cache, data, states, reader, files, sizes, chunkBytes);
+        this.opens =
+                new OpenOperations(parts, handles, attributes, accessTimes, ahead, latestLookups);
+        this.closes = new CloseOperations(parts, handles, kept, freeSpace);
+        this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
+        this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes);
+        this.copies = new CopyOperations(parts, files, sizes, chunkBytes);
         this.delegation = new DirectoryDelegation(leases, writer, directories);
-        this.names = newNamespaceOperations(meta);
+        this.names =
+                new NamespaceOperations(parts, meta, kernelNames, moved, ahead, opens, delegation);
         this.removals =
-                new UnlinkRenameOperations(
-                        leases,
-                        writer,
-                        cache,
-                        data,
-                        states,
-                        pins,
-                        names,
-                        sizes,
-                        delegation,
-                        kept,
-                        ahead,
-                        freeSpace);
+                new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
         this.xattrs = new XattrOperations(writer, cache, reader);
         this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, delegation);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
-    }
-
-    private OpenOperations newOpenOperations(Pins pins, FreeSpace freeSpace) {
-        return new OpenOperations(
-                leases,
-                cache,
-                data,
-                states,
-                pins,
-                handles,
-                reader,
-                attributes,
-                accessTimes,
-                ahead,
-                latestLookups,
-                kept,
-                freeSpace);
-    }
-
-    private NamespaceOperations newNamespaceOperations(NamespaceClient meta) {
-        return new NamespaceOperations(
-                leases,
-                writer,
-                cache,
-                states,
-                meta,
-                kernelNames,
-                moved,
-                reader,
-                ahead,
-                opens,
-                delegation);
     }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
@@ -495,14 +450,14 @@ public final class Vfs implements FileSystem {
     public void flush(Call call, InodeId inode, long handle, long lockOwner) {
         attributes.truncateBarrier.onCall(call, in(inode));
         locks.close(call, in(inode), lockOwner);
-        opens.flush(call, in(inode), handle);
+        closes.flush(call, in(inode), handle);
     }
 
     @Override
     public void release(
             Call call, InodeId inode, long handle, long lockOwner, boolean unlockFlock) {
         locks.release(in(inode), handle);
-        opens.release(call, in(inode), handle);
+        closes.release(call, in(inode), handle);
     }
 
     @Override
@@ -572,7 +527,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public void releaseDirectory(Call call, InodeId inode, long handle) {
-        opens.release(call, in(inode), handle);
+        closes.release(call, in(inode), handle);
         handles.endStream(handle);
     }
 

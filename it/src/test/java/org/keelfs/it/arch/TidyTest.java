@@ -44,8 +44,7 @@ final class TidyTest {
     private static final Map<String, Integer> LONGER_FILES = Map.of();
 
     /** Longer methods as {@code Class.method}: exhaustive dispatch switches. A ratchet as above. */
-    private static final Map<String, Integer> LONGER_METHODS =
-            Map.of("MetadataService.decoded", 80);
+    private static final Map<String, Integer> LONGER_METHODS = Map.of();
 
     private static final int MUTABLE_FIELDS_MAX = 8;
 

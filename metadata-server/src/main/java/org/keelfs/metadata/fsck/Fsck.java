@@ -11,17 +11,17 @@ import org.keelfs.base.Clock;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.Healer;
-import org.keelfs.metadata.layout.CapabilityIssuer;
-import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.Restores;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.slf4j.Logger;
@@ -51,46 +51,34 @@ public final class Fsck {
     private long searchedNs;
 
     /** Parts of the server that a check uses. The executor owns all but the log and the clock. */
-    record Parts(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+    public record Parts(
+            ServiceContext context,
             NodeTable nodes,
             Healer healer,
             ReplicaQuery query,
             RowRepairs rowRepairs,
             Epochs epochs,
-            LogMarks marks) {}
+            LogMarks marks) {
+        MetadataLog log() {
+            return context.log();
+        }
+
+        Executor executor() {
+            return context.executor();
+        }
+
+        Clock clock() {
+            return context.clock();
+        }
+    }
 
     /**
      * @param thread runs the checks one after another
      */
-    public Fsck(
-            MetadataLog log,
-            Executor executor,
-            ExecutorService thread,
-            Clock clock,
-            NodeTable nodes,
-            NodeLinks links,
-            CapabilityIssuer issuer,
-            LeaseDriver leases,
-            Healer healer,
-            Garbage garbage,
-            Epochs epochs,
-            LogMarks marks) {
+    public Fsck(Parts parts, ExecutorService thread, Garbage garbage) {
+        this.parts = parts;
         this.thread = thread;
         this.garbage = garbage;
-        this.parts =
-                new Parts(
-                        log,
-                        executor,
-                        clock,
-                        nodes,
-                        healer,
-                        new ReplicaQuery(clock, nodes, links, issuer),
-                        new RowRepairs(log, executor, clock, leases),
-                        epochs,
-                        marks);
     }
 
     /** Begins to compare the replicas of nodes that may have missed writes. */
@@ -144,10 +132,9 @@ public final class Fsck {
         }
     }
 
-    /** Decodes a call on the connection's event loop. The returned task runs on the executor. */
-    public Runnable decoded(RpcRequest rpc) {
-        var request = rpc.decode(FsckRequest.parser());
-        return () -> call(rpc, request);
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.FSCK, FsckRequest.parser(), this::call);
     }
 
     /** Begins a check, or tells how far it is. */

@@ -34,7 +34,7 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
  * Asks the nodes for the seals and digests of chunks, in the epoch that is in effect. So a seal or
  * a write that is under way goes on. Confined to the service's executor.
  */
-final class ReplicaQuery {
+public final class ReplicaQuery {
     /** Chunks of one query: a millisecond for their capabilities. */
     static final int CHUNKS_MAX = 128;
 
@@ -62,7 +62,7 @@ final class ReplicaQuery {
         }
     }
 
-    ReplicaQuery(Clock clock, NodeTable nodes, NodeLinks links, CapabilityIssuer issuer) {
+    public ReplicaQuery(Clock clock, NodeTable nodes, NodeLinks links, CapabilityIssuer issuer) {
         this.clock = clock;
         this.nodes = nodes;
         this.links = links;

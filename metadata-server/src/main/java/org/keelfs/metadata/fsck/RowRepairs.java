@@ -18,7 +18,7 @@ import org.keelfs.namespace.Tables;
  * Applies repairs of the tables, one at a time. Mounts first give back their leases on what
  * changes, as for a command of another mount. Any thread.
  */
-final class RowRepairs {
+public final class RowRepairs {
     /** Time for mounts to give back their leases: the time that a mount gives its calls. */
     private static final long WAIT_NS = 60_000_000_000L;
 
@@ -38,7 +38,7 @@ final class RowRepairs {
         }
     }
 
-    RowRepairs(MetadataLog log, Executor executor, Clock clock, LeaseDriver leases) {
+    public RowRepairs(MetadataLog log, Executor executor, Clock clock, LeaseDriver leases) {
         this.log = log;
         this.executor = executor;
         this.clock = clock;

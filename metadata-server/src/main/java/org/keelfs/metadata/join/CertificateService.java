@@ -17,10 +17,13 @@ import org.keelfs.base.Futures;
 import org.keelfs.metadata.command.RevokeCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -57,18 +60,16 @@ public final class CertificateService {
      * @param refuse ends connections of revoked certificates; gets all of them each time
      */
     public CertificateService(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             Sessions sessions,
             LeaseDriver leases,
             Executor signing,
             @Nullable JoinService joins,
             int joinPort,
             Consumer<Map<String, Long>> refuse) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.sessions = sessions;
         this.leases = leases;
         this.signing = signing;
@@ -89,30 +90,25 @@ public final class CertificateService {
                         .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs)));
     }
 
-    /** Decodes a call on the connection's event loop. The returned task runs on the executor. */
-    public Runnable decoded(RpcRequest rpc) {
-        return switch (rpc.method()) {
-            case INVITE -> {
-                var request = rpc.decode(InviteRequest.parser());
-                if (joins == null || joinPort == 0) {
-                    throw new RpcException(RpcStatus.REFUSED, "this server has no join-port");
-                }
-                yield () -> rpc.reply(joins.invite(request, rpc.peer().identity(), joinPort));
-            }
-            case RENEW_CERTIFICATE -> {
-                var request = rpc.decode(RenewCertificateRequest.parser());
-                yield () -> signing.execute(() -> renew(rpc, request));
-            }
-            case REVOKE -> {
-                var request = rpc.decode(RevokeRequest.parser());
-                yield () -> revoke(rpc, request);
-            }
-            case CERTIFICATES -> {
-                var request = rpc.decode(CertificatesRequest.parser());
-                yield () -> list(rpc, request.getAfter());
-            }
-            default -> throw new RpcException(RpcStatus.REFUSED, "not about certificates");
-        };
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.INVITE, InviteRequest.parser(), this::invite);
+        routes.add(
+                RpcMethod.RENEW_CERTIFICATE,
+                RenewCertificateRequest.parser(),
+                (rpc, request) -> signing.execute(() -> renew(rpc, request)));
+        routes.add(RpcMethod.REVOKE, RevokeRequest.parser(), this::revoke);
+        routes.add(
+                RpcMethod.CERTIFICATES,
+                CertificatesRequest.parser(),
+                (rpc, request) -> list(rpc, request.getAfter()));
+    }
+
+    private void invite(RpcRequest rpc, InviteRequest request) {
+        if (joins == null || joinPort == 0) {
+            throw new RpcException(RpcStatus.REFUSED, "this server has no join-port");
+        }
+        rpc.reply(joins.invite(request, rpc.peer().identity(), joinPort));
     }
 
     private void renew(RpcRequest rpc, RenewCertificateRequest request) {

@@ -1,24 +1,29 @@
 package org.keelfs.metadata.layout;
 
 import com.google.protobuf.ByteString;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Hint;
+import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.capability.CapabilitySigner;
+import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.NodeProto;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /** Says in capabilities what a session may do with a chunk. Confined to the service's executor. */
 public final class CapabilityIssuer {
+    private final CapabilityKeys keys;
     private final CapabilitySigner signer;
     private final Clock clock;
     private final long lifeMs;
 
-    public CapabilityIssuer(CapabilitySigner signer, Clock clock, long lifeMs) {
-        this.signer = signer;
+    public CapabilityIssuer(CapabilityKeys keys, Clock clock, long lifeMs) {
+        this.keys = keys;
+        this.signer = new CapabilitySigner(keys);
         this.clock = clock;
         this.lifeMs = lifeMs;
     }
@@ -26,6 +31,11 @@ public final class CapabilityIssuer {
     /** Milliseconds since 1970: the clock that capabilities expire by. */
     public long serverTimeMs() {
         return clock.wallNs() / 1_000_000;
+    }
+
+    /** The keys by which this node verifies capabilities around this time. */
+    public List<NodeKey> keysFor(NodeId node, long serverTimeMs) {
+        return keys.keysFor(node, serverTimeMs);
     }
 
     public long lifeMs() {

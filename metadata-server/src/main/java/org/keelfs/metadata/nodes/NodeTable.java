@@ -136,6 +136,11 @@ public final class NodeTable {
         onRecord.forEach(row -> nodes.put(row.id(), new Node(row)));
     }
 
+    /** Time between two heartbeats of a node. */
+    public int heartbeatMs() {
+        return (int) TimeUnit.NANOSECONDS.toMillis(silenceNs / MISSED_MAX);
+    }
+
     /** Notices when this server itself was stopped or busy. Called several times a second. */
     public void tick(long nowNs) {
         if (nowNs - tickedNs >= silenceNs) {

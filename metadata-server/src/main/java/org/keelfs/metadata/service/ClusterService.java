@@ -10,6 +10,7 @@ import org.keelfs.metadata.command.CreateVolumeCommand;
 import org.keelfs.metadata.command.SetHealingCommand;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -20,6 +21,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -29,6 +31,7 @@ import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
@@ -59,49 +62,39 @@ public final class ClusterService {
      *     otherwise
      */
     public ClusterService(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             NodeTable nodes,
             Healer healer,
             ClusterStatus status,
             Blockers blockers,
             Sessions sessions,
             long configuredRate) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.nodes = nodes;
         this.healer = healer;
         this.status = status;
         this.blockers = blockers;
         this.sessions = sessions;
         this.configuredRate = configuredRate;
-        healer.setRate(log.read(tables -> SetHealingCommand.inEffect(tables, configuredRate)));
+        healer.setRate(
+                context.log().read(tables -> SetHealingCommand.inEffect(tables, configuredRate)));
     }
 
-    /** Decodes a call on the connection's event loop. The returned task runs on the executor. */
-    Runnable decoded(RpcRequest rpc) {
-        return switch (rpc.method()) {
-            case VOLUME -> {
-                var request = rpc.decode(VolumeRequest.parser());
-                yield () -> volume(rpc, request);
-            }
-            case HEAL -> {
-                var request = rpc.decode(HealRequest.parser());
-                yield () -> heal(rpc, request);
-            }
-            case STATUS -> () -> rpc.reply(status.read(rpc.role() == Role.ADMIN));
-            case DIAGNOSE -> {
-                var request = rpc.decode(DiagnoseRequest.parser());
-                yield () -> diagnose(rpc, new SessionId(request.getSession()));
-            }
-            case EXPLAIN -> {
-                var request = rpc.decode(ExplainRequest.parser());
-                yield () -> blockers.explain(rpc, request);
-            }
-            default -> throw new RpcException(RpcStatus.REFUSED, "not about the cluster");
-        };
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.VOLUME, VolumeRequest.parser(), this::volume);
+        routes.add(RpcMethod.HEAL, HealRequest.parser(), this::heal);
+        routes.add(
+                RpcMethod.STATUS,
+                StatusRequest.parser(),
+                (rpc, _) -> rpc.reply(status.read(rpc.role() == Role.ADMIN)));
+        routes.add(
+                RpcMethod.DIAGNOSE,
+                DiagnoseRequest.parser(),
+                (rpc, request) -> diagnose(rpc, new SessionId(request.getSession())));
+        routes.add(RpcMethod.EXPLAIN, ExplainRequest.parser(), blockers::explain);
     }
 
     /** A mount is reached over its own connection only. */

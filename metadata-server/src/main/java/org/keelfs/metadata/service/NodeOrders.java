@@ -17,6 +17,7 @@ import org.keelfs.base.Futures;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
@@ -24,7 +25,9 @@ import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
@@ -49,24 +52,28 @@ public final class NodeOrders {
     private final Healer healer;
 
     public NodeOrders(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             NodeTable nodes,
             ReplicaCensus census,
             NodeProbes probes,
             Healer healer) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.nodes = nodes;
         this.census = census;
         this.probes = probes;
         this.healer = healer;
     }
 
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.REMOVE_NODE, RemoveNodeRequest.parser(), this::remove);
+        routes.add(RpcMethod.CHANGE_NODE, ChangeNodeRequest.parser(), this::change);
+    }
+
     /** Removes a node whose store will not come back. */
-    void remove(RpcRequest rpc, RemoveNodeRequest request) {
+    private void remove(RpcRequest rpc, RemoveNodeRequest request) {
         decide(
                 rpc,
                 !request.getForce(),
@@ -90,7 +97,7 @@ public final class NodeOrders {
     }
 
     /** Drains a node, announces its maintenance, or ends both. Answers how many chunks it has. */
-    void change(RpcRequest rpc, ChangeNodeRequest request) {
+    private void change(RpcRequest rpc, ChangeNodeRequest request) {
         boolean asks = !request.getWaits() && request.getDuty() != NodeDuty.SERVES;
         decide(
                 rpc,

@@ -17,6 +17,7 @@ import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeAdmission;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -28,23 +29,22 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.wire.NonVotingCodec;
-import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
-import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Calls of storage nodes and about them. Confined to the service's executor. */
+/** Calls of storage nodes. Confined to the service's executor. */
 public final class NodeService {
     private static final Logger LOG = LoggerFactory.getLogger(NodeService.class);
 
@@ -55,67 +55,36 @@ public final class NodeService {
     private final Executor executor;
     private final Clock clock;
     private final NodeTable nodes;
-    private final NodeOrders orders;
     private final Garbage garbage;
     private final Epochs epochs;
-    private final CapabilityKeys keys;
     private final CapabilityIssuer issuer;
     private final Healer healer;
     private final LogMarks marks;
-    private final int heartbeatMs;
 
     public NodeService(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             NodeTable nodes,
-            NodeOrders orders,
             Garbage garbage,
             Epochs epochs,
-            CapabilityKeys keys,
             CapabilityIssuer issuer,
             Healer healer,
-            LogMarks marks,
-            int heartbeatMs) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+            LogMarks marks) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.nodes = nodes;
-        this.orders = orders;
         this.garbage = garbage;
         this.epochs = epochs;
-        this.keys = keys;
         this.issuer = issuer;
         this.healer = healer;
         this.marks = marks;
-        this.heartbeatMs = heartbeatMs;
     }
 
-    /** Decodes a call about nodes on an event loop. The returned task runs on the executor. */
-    Runnable decoded(RpcRequest rpc) {
-        return switch (rpc.method()) {
-            case REGISTER_NODE -> {
-                var request = rpc.decode(RegisterNodeRequest.parser());
-                yield () -> register(rpc, request);
-            }
-            case HEARTBEAT -> {
-                var request = rpc.decode(HeartbeatRequest.parser());
-                yield () -> heartbeat(rpc, request);
-            }
-            case CHUNK_REPORT -> {
-                var request = rpc.decode(ChunkReportRequest.parser());
-                yield () -> chunkReport(rpc, request);
-            }
-            case REMOVE_NODE -> {
-                var request = rpc.decode(RemoveNodeRequest.parser());
-                yield () -> orders.remove(rpc, request);
-            }
-            case CHANGE_NODE -> {
-                var request = rpc.decode(ChangeNodeRequest.parser());
-                yield () -> orders.change(rpc, request);
-            }
-            default -> throw new RpcException(RpcStatus.REFUSED, "not about nodes");
-        };
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.REGISTER_NODE, RegisterNodeRequest.parser(), this::register);
+        routes.add(RpcMethod.HEARTBEAT, HeartbeatRequest.parser(), this::heartbeat);
+        routes.add(RpcMethod.CHUNK_REPORT, ChunkReportRequest.parser(), this::chunkReport);
     }
 
     private void register(RpcRequest rpc, RegisterNodeRequest request) {
@@ -206,9 +175,9 @@ public final class NodeService {
                 .setNode(row.id().value())
                 .setNonVoting(NonVotingCodec.encode(row.nonVoting()))
                 .setRegistration(row.registration())
-                .addAllKeys(keys.keysFor(row.id(), now))
+                .addAllKeys(issuer.keysFor(row.id(), now))
                 .setServerTimeMs(now)
-                .setHeartbeatMs(heartbeatMs)
+                .setHeartbeatMs(nodes.heartbeatMs())
                 .build();
     }
 
@@ -250,7 +219,7 @@ public final class NodeService {
             limited.say(id, "%s has %d damaged chunks".formatted(id, request.getDamagedCount()));
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
-        reply.addAllKeys(keys.keysFor(id, issuer.serverTimeMs()));
+        reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()));
         long revokedMs = log.read(tables -> tables.counter(Counter.REVOKED_MS));
         if (revokedMs != request.getRevokedMs()) {
             reply.setRevokedMs(revokedMs);

@@ -14,7 +14,7 @@ import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.nodes.UnreportedWrites;
+import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.Leasable;
@@ -23,6 +23,7 @@ import org.keelfs.namespace.Evicted;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.slf4j.Logger;
@@ -39,7 +40,7 @@ public final class SessionEnds implements LeaseDriver.Port {
     private final Sessions sessions;
     private final LockDriver locks;
     private final RemovalDriver removals;
-    private final UnreportedWrites unreported;
+    private final MissedWriteTracker missedWrites;
     private final Map<SessionId, CompletableFuture<Void>> ending = new HashMap<>();
 
     /* Sessions whose process has ended; another process has the lock of the mount now. No process
@@ -55,8 +56,8 @@ public final class SessionEnds implements LeaseDriver.Port {
             Sessions sessions,
             LockDriver locks,
             RemovalDriver removals,
-            UnreportedWrites unreported) {
-        this.unreported = unreported;
+            MissedWriteTracker missedWrites) {
+        this.missedWrites = missedWrites;
         this.log = log;
         this.executor = executor;
         this.sessions = sessions;
@@ -65,9 +66,14 @@ public final class SessionEnds implements LeaseDriver.Port {
         this.anyEvicted = log.read(Evicted::isAny);
     }
 
+    /** A mount reports the writes that nodes have missed, with a renewal or at its end. */
+    void onMissedWrites(MountReport report) {
+        missedWrites.onReport(report);
+    }
+
     /** This connection has ended. Its mounts may be dead. */
     void onClosed(RpcPeer peer) {
-        sessions.detach(peer).forEach(unreported::onSilent);
+        sessions.detach(peer).forEach(missedWrites::onSilent);
     }
 
     /** Whether a session was ever evicted that may still write. */
@@ -137,7 +143,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         limited.say(
                 session == null ? id : session.subject(), "Session " + id + " is evicted: " + why);
         if (session != null && session.peer() != null) {
-            unreported.onSilent(id);
+            missedWrites.onSilent(id);
         }
         boolean dead = replaced.remove(id);
         anyEvicted |= !dead;

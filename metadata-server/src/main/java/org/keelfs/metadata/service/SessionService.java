@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
@@ -16,26 +17,22 @@ import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.command.EndSessionCommand;
 import org.keelfs.metadata.command.OpenSessionCommand;
-import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
-import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
-import org.keelfs.wire.proto.MetadataProto.MissedWrite;
-import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -67,42 +64,40 @@ public final class SessionService {
 
     private final MetadataLog log;
     private final Executor executor;
+    private final Clock clock;
     private final Sessions sessions;
-    private final Times times;
+    private final Terms terms;
     private final SessionEnds ends;
     private final LeaseDriver leases;
     private final Layouts layouts;
-    private final NodeTable nodes;
-    private final CapabilityIssuer issuer;
     private final ServerDisk disk;
     private final long incarnation;
 
-    /** What a mount learns about its session, in milliseconds. */
-    public record Times(int leaseTermMs, int renewMs) {}
+    /**
+     * The terms that a mount learns with its session. Times are in milliseconds.
+     *
+     * @param incarnation differs for each start of the server
+     */
+    public record Terms(int leaseTermMs, int renewMs, long incarnation) {}
 
     public SessionService(
-            MetadataLog log,
-            Executor executor,
+            ServiceContext context,
             Sessions sessions,
-            Times times,
+            Terms terms,
             SessionEnds ends,
             LeaseDriver leases,
             Layouts layouts,
-            NodeTable nodes,
-            CapabilityIssuer issuer,
-            ServerDisk disk,
-            long incarnation) {
-        this.log = log;
-        this.executor = executor;
+            ServerDisk disk) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.sessions = sessions;
-        this.times = times;
+        this.terms = terms;
         this.ends = ends;
         this.leases = leases;
         this.layouts = layouts;
-        this.nodes = nodes;
-        this.issuer = issuer;
         this.disk = disk;
-        this.incarnation = incarnation;
+        this.incarnation = terms.incarnation();
     }
 
     void open(RpcRequest rpc, OpenSessionRequest request) {
@@ -249,18 +244,44 @@ public final class SessionService {
         rpc.reply(
                 OpenSessionReply.newBuilder()
                         .setSession(id.value())
-                        .setLeaseTermMs(times.leaseTermMs())
+                        .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())
-                        .setRenewMs(times.renewMs())
-                        .setServerTimeMs(issuer.serverTimeMs())
+                        .setRenewMs(terms.renewMs())
+                        .setServerTimeMs(serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
                         .build());
     }
 
+    /** A renewal over a second connection must not draw the recalls to it. */
+    private Session renewed(RpcRequest rpc, RenewRequest request) {
+        long id = request.getSession();
+        return request.getAside() ? sessions.require(id, rpc.peer()) : require(rpc, id);
+    }
+
+    /** The open session of a call. Throws SESSION_GONE or REFUSED. */
+    Session require(RpcRequest rpc, long id) {
+        Session session = sessions.require(id, rpc.peer());
+        if (!leases.isOpen(session.id())) {
+            throw new RpcException(RpcStatus.SESSION_GONE, "session " + id + " is over");
+        }
+        attach(session, rpc.peer());
+        return session;
+    }
+
+    /**
+     * Refuses a call that was sent to an earlier start of this server. This start may not know all
+     * that the session did, and a refusal by it would make the mount lose data.
+     */
+    void requireAsked(long asked) {
+        if (asked != 0 && asked != incarnation) {
+            throw new RpcException(RpcStatus.BUSY, "the metadata server has restarted once more");
+        }
+    }
+
     /** Sets the connection of this session. Recalls go back over it. */
-    void attach(Session session, RpcPeer peer) {
+    private void attach(Session session, RpcPeer peer) {
         if (sessions.isAttached(session, peer)) {
             return;
         }
@@ -273,11 +294,11 @@ public final class SessionService {
         }
     }
 
-    void renew(RpcRequest rpc, Session session, RenewRequest request) {
+    void renew(RpcRequest rpc, RenewRequest request) {
+        Session session = renewed(rpc, request);
         if (request.hasReport()) {
-            noteMissedWrites(request.getReport());
-            session.activity()
-                    .onReport(request.getReport(), System.nanoTime(), issuer.serverTimeMs());
+            ends.onMissedWrites(request.getReport());
+            session.activity().onReport(request.getReport(), System.nanoTime(), serverTimeMs());
         }
         boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
         if (!leases.renew(session.id(), request.getProgress(), reclaimed)) {
@@ -286,22 +307,20 @@ public final class SessionService {
         }
         rpc.reply(
                 RenewReply.newBuilder()
-                        .setServerTimeMs(issuer.serverTimeMs())
+                        .setServerTimeMs(serverTimeMs())
                         .setSyncedPosition(log.syncedPosition())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
                         .build());
     }
 
-    private void noteMissedWrites(MountReport report) {
-        long nowNs = System.nanoTime();
-        for (MissedWrite missed : report.getMissedList()) {
-            nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
-        }
+    private long serverTimeMs() {
+        return clock.wallNs() / 1_000_000;
     }
 
     void close(RpcRequest rpc, CloseSessionRequest request) {
-        noteMissedWrites(request.getReport());
+        var _ = require(rpc, request.getSession());
+        ends.onMissedWrites(request.getReport());
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,

@@ -24,6 +24,7 @@ import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
@@ -38,6 +39,7 @@ import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.CommandCodec;
@@ -45,6 +47,8 @@ import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncReply;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -62,24 +66,26 @@ public final class SubmitService {
     private final Fences fences;
     private final Fencer fencer;
     private final SessionEnds ends;
+    private final ServerDisk disk;
     private final long incarnation;
     private final Map<Key, Batch> running = new HashMap<>();
     private long commandCount;
 
     public SubmitService(
-            MetadataLog log,
-            Executor executor,
+            ServiceContext context,
             LeaseDriver leases,
             Epochs epochs,
             Fencer fencer,
             SessionEnds ends,
+            ServerDisk disk,
             long incarnation) {
-        this.log = log;
-        this.executor = executor;
+        this.log = context.log();
+        this.executor = context.executor();
         this.leases = leases;
         this.fences = new Fences(epochs);
         this.fencer = fencer;
         this.ends = ends;
+        this.disk = disk;
         this.incarnation = incarnation;
     }
 
@@ -114,7 +120,25 @@ public final class SubmitService {
         return commandCount;
     }
 
+    void sync(RpcRequest rpc, SyncRequest request) {
+        if (request.getServerIncarnation() != incarnation) {
+            rpc.fail(
+                    RpcStatus.BUSY,
+                    "the metadata server has restarted: send what was not synced again first");
+            return;
+        }
+        CallAnswers.send(
+                rpc,
+                log.sync(request.getPosition())
+                        .thenApply(
+                                synced ->
+                                        SyncReply.newBuilder().setSyncedPosition(synced).build()));
+    }
+
     void submit(RpcRequest rpc, Session session, SubmitRequest request) {
+        if (disk.holdsBack(request)) {
+            throw new RpcException(RpcStatus.BUSY, "the disk of the metadata server is full");
+        }
         if (request.getServerIncarnation() != incarnation) {
             rpc.fail(
                     RpcStatus.BUSY,

@@ -46,7 +46,6 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 
 /** Orders to delete chunks. No node answers here. */
@@ -112,7 +111,7 @@ class GarbageTest {
                         nodes,
                         ByteString.copyFrom(new byte[32]));
         var keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
-        var issuer = new CapabilityIssuer(new CapabilitySigner(keys), clock, 60_000);
+        var issuer = new CapabilityIssuer(keys, clock, 60_000);
         var fencer = new Fencer(log, serial, links, issuer);
         garbage = new Garbage(log, serial, nodes, epochs, fencer, (_, _) -> false, () -> lost);
     }

@@ -55,7 +55,6 @@ import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.security.capability.CapabilityKeys;
-import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
@@ -225,10 +224,7 @@ class LayoutsTest {
         leases.open(B);
         var issuer =
                 new CapabilityIssuer(
-                        new CapabilitySigner(
-                                new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES])),
-                        clock,
-                        60_000);
+                        new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]), clock, 60_000);
         nodes = new NodeTable(List.of(), SECOND, clock.nanoTime());
         layouts = new Layouts(log, Runnable::run, clock, epochs, nodes, table, issuer);
         log.isLate = true;

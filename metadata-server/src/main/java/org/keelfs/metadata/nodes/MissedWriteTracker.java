@@ -7,17 +7,29 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.wire.proto.MetadataProto.MissedWrite;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
 
 /**
- * A mount that dies does not report the writes that replicas have missed. So the server compares
- * the chunks of all files that the mount could write. Confined to the service's executor.
+ * Schedules comparisons of the replicas that may have missed writes of a mount. A mount that dies
+ * reports none, so the server compares the chunks of all files that the mount could write. Confined
+ * to the service's executor.
  */
-public record UnreportedWrites(MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes) {
+public record MissedWriteTracker(MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes) {
     private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
+
+    /** A living mount names the writes itself. */
+    public void onReport(MountReport report) {
+        long nowNs = clock.nanoTime();
+        for (MissedWrite missed : report.getMissedList()) {
+            nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
+        }
+    }
 
     /** The session has lost its connection, or is being evicted. It still has its leases. */
     public void onSilent(SessionId session) {

@@ -1,0 +1,41 @@
+package org.keelfs.rpc;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.EnumMap;
+import java.util.Map;
+import java.util.function.BiConsumer;
+import java.util.function.Function;
+import org.keelfs.base.Invariant;
+
+/** The handler of each call of a server. Filled before the server listens, then only read. */
+public final class RpcRoutes {
+    private final Map<RpcMethod, Function<RpcRequest, Runnable>> routes =
+            new EnumMap<>(RpcMethod.class);
+
+    /** Adds the only handler of a method. */
+    public <M extends MessageLite> void add(
+            RpcMethod method, Parser<M> parser, BiConsumer<RpcRequest, M> handler) {
+        Invariant.check(!routes.containsKey(method), "two handlers of one method");
+        routes.put(
+                method,
+                rpc -> {
+                    M request = rpc.decode(parser);
+                    return () -> handler.accept(rpc, request);
+                });
+    }
+
+    /**
+     * Decodes a call, usually on the event loop of its connection.
+     *
+     * @return runs the handler
+     * @throws RpcException if the method has no handler, or the body is garbled
+     */
+    public Runnable decoded(RpcRequest rpc) {
+        var route = routes.get(rpc.method());
+        if (route == null) {
+            throw new RpcException(RpcStatus.REFUSED, "this server takes no " + rpc.method());
+        }
+        return route.apply(rpc);
+    }
+}

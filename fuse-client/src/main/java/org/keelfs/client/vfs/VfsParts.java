@@ -1,0 +1,19 @@
+package org.keelfs.client.vfs;
+
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
+import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.Pins;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.namespace.NamespaceWriter;
+
+/** The parts of a mount that most system calls need. Each is thread-safe. */
+record VfsParts(
+        Leases leases,
+        NamespaceWriter writer,
+        MetadataCache cache,
+        FileData data,
+        FileStates states,
+        InodeReader reader,
+        Pins pins) {}

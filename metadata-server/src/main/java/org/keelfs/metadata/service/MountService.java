@@ -1,0 +1,155 @@
+package org.keelfs.metadata.service;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.function.ToLongFunction;
+import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.lock.LockDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LockRequest;
+import org.keelfs.wire.proto.MetadataProto.LookupRequest;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.SealedReply;
+import org.keelfs.wire.proto.MetadataProto.SealedRequest;
+import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.SyncRequest;
+
+/** Finds the session of each call of a mount, and hands the call to the service that answers it. */
+public record MountService(
+        MetadataLog log,
+        SessionService sessions,
+        ReadService reads,
+        SubmitService submits,
+        Layouts layouts,
+        LockDriver locks,
+        ClusterService cluster) {
+    private interface SessionCall<M> {
+        void answer(RpcRequest rpc, Session session, M request);
+    }
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.OPEN_SESSION, OpenSessionRequest.parser(), sessions::open);
+        routes.add(RpcMethod.RENEW, RenewRequest.parser(), sessions::renew);
+        routes.add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.parser(), sessions::close);
+        routes.add(RpcMethod.SYNC, SyncRequest.parser(), submits::sync);
+        routes.add(RpcMethod.ACQUIRE_LEASE, AcquireLeaseRequest.parser(), this::acquire);
+        add(
+                routes,
+                RpcMethod.SUBMIT,
+                SubmitRequest.parser(),
+                SubmitRequest::getSession,
+                submits::submit);
+        add(
+                routes,
+                RpcMethod.LOOKUP,
+                LookupRequest.parser(),
+                LookupRequest::getSession,
+                reads::lookup);
+        add(
+                routes,
+                RpcMethod.GET_INODE,
+                GetInodeRequest.parser(),
+                GetInodeRequest::getSession,
+                reads::getInode);
+        add(
+                routes,
+                RpcMethod.READ_DIRECTORY,
+                ReadDirectoryRequest.parser(),
+                ReadDirectoryRequest::getSession,
+                reads::readDirectory);
+        add(
+                routes,
+                RpcMethod.RETURN_LEASE,
+                ReturnLeaseRequest.parser(),
+                ReturnLeaseRequest::getSession,
+                sessions::returnLease);
+        add(
+                routes,
+                RpcMethod.RETURN_LEASES,
+                ReturnLeasesRequest.parser(),
+                ReturnLeasesRequest::getSession,
+                sessions::returnLeases);
+        add(
+                routes,
+                RpcMethod.LAYOUT,
+                LayoutRequest.parser(),
+                LayoutRequest::getSession,
+                this::layout);
+        add(
+                routes,
+                RpcMethod.SEALED,
+                SealedRequest.parser(),
+                SealedRequest::getSession,
+                this::sealed);
+        add(routes, RpcMethod.LOCK, LockRequest.parser(), LockRequest::getSession, this::lock);
+        add(
+                routes,
+                RpcMethod.STATFS,
+                StatfsRequest.parser(),
+                StatfsRequest::getSession,
+                (rpc, session, _) -> cluster.statfs(rpc, session.volume()));
+    }
+
+    private <M extends MessageLite> void add(
+            RpcRoutes routes,
+            RpcMethod method,
+            Parser<M> parser,
+            ToLongFunction<M> sessionOf,
+            SessionCall<M> call) {
+        routes.add(
+                method,
+                parser,
+                (rpc, request) ->
+                        call.answer(
+                                rpc,
+                                sessions.require(rpc, sessionOf.applyAsLong(request)),
+                                request));
+    }
+
+    private void acquire(RpcRequest rpc, AcquireLeaseRequest request) {
+        sessions.requireAsked(request.getServerIncarnation());
+        reads.acquire(rpc, sessions.require(rpc, request.getSession()), request);
+    }
+
+    /** A file that a mount has just made may have no row yet. */
+    private void lock(RpcRequest rpc, Session session, LockRequest request) {
+        var inode = new InodeId(request.getInode());
+        if (log.read(t -> NamespaceReads.isOfOtherVolume(t, session.volume(), inode))) {
+            throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
+        }
+        locks.request(rpc, session, request);
+    }
+
+    private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
+        var asker = new Layouts.Asker(session.id(), session.volume(), session.subject());
+        CallAnswers.send(rpc, layouts.layout(asker, request));
+    }
+
+    private void sealed(RpcRequest rpc, Session session, SealedRequest request) {
+        CallAnswers.send(
+                rpc,
+                layouts.sealed(session.id(), new ChunkId(request.getChunk()), request.getEpoch())
+                        .thenApply(
+                                accepted ->
+                                        SealedReply.newBuilder().setAccepted(accepted).build()));
+    }
+}
