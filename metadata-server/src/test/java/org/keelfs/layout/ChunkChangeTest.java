@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -88,6 +89,7 @@ class ChunkChangeTest {
         return new ChunkChange.ChangeReplicas(sealed, row.replicas(), to).apply(tables) != null;
     }
 
+    @CanIgnoreReturnValue
     private CommandOutcome done(NamespaceCommand<?> command) {
         CommandOutcome outcome = command.run(tables, new Origin(SESSION, VOLUME, Caller.ROOT, 100));
         assertNull(outcome.errno());
@@ -99,6 +101,7 @@ class ChunkChangeTest {
         return done(CreateCommand.of(InodeId.ROOT, Name.of(name), mode)).inode().inode();
     }
 
+    @CanIgnoreReturnValue
     private ChunkId putChunk(InodeId inode, long index, long writer) {
         ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
         var set = new ReplicaSet(List.of(new NodeId(1)));
