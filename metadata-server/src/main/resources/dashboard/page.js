@@ -1,8 +1,8 @@
 'use strict';
 // Fills the page with what the metadata server sends after each look at the cluster.
 
-const KINDS = ['read', 'write', 'sync', 'names'];
-const COLORS = { read: '#2b8cbe', write: '#d95f0e', sync: '#8856a7', names: '#31a354' };
+const KINDS = ['read', 'write', 'fsync', 'metadata'];
+const COLORS = { read: '#2b8cbe', write: '#d95f0e', fsync: '#8856a7', metadata: '#31a354' };
 const SAMPLES_MAX = 720; // an hour
 const $ = (id) => document.getElementById(id);
 
@@ -26,8 +26,12 @@ function count(value) {
   return value < 10 && value > 0 ? value.toFixed(1) : Math.round(value).toLocaleString('en');
 }
 
+function plural(value, noun) {
+  return `${value.toLocaleString('en')} ${noun}${value === 1 ? '' : 's'}`;
+}
+
 function days(value) {
-  if (value < 2) return `${Math.max(1, Math.round(value * 24))} hours`;
+  if (value < 2) return plural(Math.max(1, Math.round(value * 24)), 'hour');
   return value < 730 ? `${Math.round(value)} days` : 'more than 2 years';
 }
 
@@ -81,8 +85,8 @@ function showFigures(view) {
     const now = view.operations[kind] ?? { perSecond: 0, bytesPerSecond: 0, p50Ms: 0, p99Ms: 0 };
     const moves = kind === 'read' || kind === 'write';
     $(kind).textContent = moves ? `${bytes(now.bytesPerSecond)}/s` : `${count(now.perSecond)}/s`;
-    const times = now.perSecond ? `half within ${milliseconds(now.p50Ms)}, 99 % within ${milliseconds(now.p99Ms)}` : 'none now';
-    $(`${kind}-time`).textContent = moves && now.perSecond ? `${count(now.perSecond)}/s, ${times}` : times;
+    const latency = now.perSecond ? `latency p50 ${milliseconds(now.p50Ms)}, p99 ${milliseconds(now.p99Ms)}` : 'idle';
+    $(`${kind}-latency`).textContent = moves && now.perSecond ? `${count(now.perSecond)}/s, ${latency}` : latency;
   }
 }
 
@@ -91,22 +95,22 @@ const STATES = { up: 'good', silent: 'bad', unreachable: 'bad', 'healing-away': 
 function showNodes(cluster) {
   const healing = cluster.healing;
   $('healing').firstElementChild.textContent = healing.paused ? 'Healing is paused.'
-    : healing.chunksMoving ? `${healing.chunksMoving} chunks are on their way to other nodes.` : 'Nothing has to move.';
+    : healing.chunksMoving ? `Healing ${plural(healing.chunksMoving, 'chunk')}.` : 'Nothing to heal.';
   const pause = $('pause');
   pause.textContent = healing.paused ? 'Resume healing' : 'Pause healing';
   pause.onclick = () => act(healing.paused ? 'resume-healing' : 'pause-healing', '', healing.paused
-    ? 'Copy chunks again?' : 'Pause healing? Chunks that lose a replica are not copied until you resume it.');
+    ? 'Resume healing?' : 'Pause healing? Chunks that lose a replica are not copied until you resume it.');
   const nodes = [...cluster.nodes].sort((a, b) => a.rack.localeCompare(b.rack) || a.id - b.id);
   fill($('nodes'), nodes.map((node) => [
     `${node.name} (${node.id})`,
     node.rack || '-',
     [node.state === 'silent' ? `silent for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
     node.diskFailing ? ['failing: replace it', 'bad']
-      : node.diskErrors ? [`${node.diskErrors} errors`, 'bad'] : ['good', 'good'],
+      : node.diskErrors ? [plural(node.diskErrors, 'error'), 'bad'] : ['good', 'good'],
     [`${bytes(node.freeBytes)} of ${bytes(node.totalBytes)}`, node.freeBytes < node.totalBytes / 10 ? 'bad' : ''],
     node.chunks.toLocaleString('en'),
     `${bytes(node.bytesPerSecond)}/s`,
-    milliseconds(node.syncP99Ms),
+    milliseconds(node.fsyncP99Ms),
     changes(node),
   ]));
 }
@@ -179,7 +183,7 @@ function plot(id, series, format, data) {
     height: 190,
     cursor: { y: false },
     scales: { y: { range: (_, low, high) => [0, Math.max(high * 1.1, 1)] } },
-    axes: [axis, { ...axis, size: 70, values: (_, ticks) => ticks.map(format) }],
+    axes: [axis, { ...axis, size: 80, values: (_, ticks) => ticks.map(format) }],
     series: [{ value: (_, at) => (at == null ? '-' : new Date(at * 1000).toLocaleString()) },
       ...series.map(([label, stroke]) => ({ label, stroke, width: 1.5, value }))],
   }, data, box);
@@ -197,14 +201,14 @@ async function drawHistory() {
   const { samples, space } = await (await fetch('history')).json();
   const colored = (kinds) => kinds.map((kind) => [kind, COLORS[kind]]);
   for (const [id, kinds, figure, format] of [
-    ['bytes', ['read', 'write'], 'bytesPerSecond', bytes],
+    ['throughput', ['read', 'write'], 'bytesPerSecond', (value) => `${bytes(value)}/s`],
     ['operations', KINDS, 'perSecond', count],
-    ['times', KINDS, 'p99Ms', count],
+    ['latency', KINDS, 'p99Ms', count],
   ]) {
     const made = plot(id, colored(kinds), format, columns(samples, kinds, figure));
     plots.push(() => made.setData(columns(samples, kinds, figure)));
   }
-  plot('growth', [['used', COLORS.read], ['total', COLORS.names]], bytes,
+  plot('growth', [['used', COLORS.read], ['total', COLORS.metadata]], bytes,
     [space.map((point) => point.atS), space.map((point) => point.usedBytes), space.map((point) => point.totalBytes)]);
   return samples;
 }
@@ -229,7 +233,7 @@ async function start() {
   };
   setInterval(() => {
     const seconds = Math.round((Date.now() - last) / 1000);
-    $('age').textContent = !last ? '' : seconds > 15 ? `No news for ${seconds} s: is the metadata server up?` : 'Live';
+    $('age').textContent = !last ? '' : seconds > 15 ? `No update for ${seconds} s: is the metadata server up?` : 'Live';
   }, 1000);
 }
 

@@ -136,7 +136,7 @@ public final class CertificateKeeper implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             if (left.compareTo(ALARMING) < 0) {
                 LOG.warn(
-                        "The certificate {} ends in {} h and is not renewed: {}",
+                        "The certificate {} expires in {} h and is not renewed: {}",
                         file,
                         left.toHours(),
                         e.getMessage());
@@ -158,7 +158,7 @@ public final class CertificateKeeper implements AutoCloseable {
             }
             PemFile.write(file, fresh);
             transport.renew(new TlsIdentity(identity.authority(), fresh, identity.key()));
-            LOG.info("The certificate {} is good until {}", file, fresh.getNotAfter().toInstant());
+            LOG.info("The certificate {} is valid until {}", file, fresh.getNotAfter().toInstant());
         } catch (GeneralSecurityException e) {
             throw new IOException("the new certificate is of no use: " + e.getMessage(), e);
         }

@@ -8,8 +8,10 @@ import java.util.List;
  * _bucket}, {@code _sum} and {@code _count}.
  */
 public enum Metric {
-    RPC_CONNECTIONS("keelfs_rpc_connections", "Connections that are up, of both directions"),
-    RPC_UNANSWERED("keelfs_rpc_unanswered_bytes", "Requests that came in and are not answered yet"),
+    RPC_CONNECTIONS("keelfs_rpc_connections", "Open connections, incoming and outgoing"),
+    RPC_UNANSWERED(
+            "keelfs_rpc_unanswered_bytes",
+            "Size of the received requests that are not answered yet"),
     RPC_CALLS("keelfs_rpc_calls", "Calls sent", "method"),
     RPC_REQUESTS("keelfs_rpc_requests", "Requests received"),
     RPC_REFUSED("keelfs_rpc_refused", "Requests refused because of the role of their sender"),
@@ -17,7 +19,9 @@ public enum Metric {
     RPC_BYTES("keelfs_rpc_bytes", "Bytes of frames", "kind"),
     BUFFER_USED("keelfs_buffer_used_bytes", "Blocks of a buffer pool in use", "pool"),
     BUFFER_BUDGET("keelfs_buffer_budget_bytes", "Limit of a buffer pool", "pool"),
-    STORE_SYNC("keelfs_store_sync_seconds", "Time to write and sync one part of the node's log"),
+    STORE_FSYNC(
+            "keelfs_store_fsync_seconds",
+            "Latency of one group commit of the node's log: write and fsync"),
     STORE_APPENDED("keelfs_store_appended_bytes", "Bytes appended to the node's log"),
     STORE_SPACE("keelfs_store_space_bytes", "Space of the store's disk: total and free", "kind"),
     STORE_CHUNKS("keelfs_store_chunks", "Chunks that the store holds"),
@@ -30,72 +34,74 @@ public enum Metric {
             "Damaged sectors that were repaired, written again or erased"),
     STORE_DISK_ERRORS("keelfs_store_disk_errors", "Reads that the disk answered with an error"),
     STORE_SCRUBBED(
-            "keelfs_store_scrubbed_time",
+            "keelfs_store_last_scrub_timestamp_seconds",
             "End of the last complete scrub, seconds since 1970; 0: there was none"),
-    METADATA_COMMANDS("keelfs_metadata_commands", "Changes of names and attributes"),
+    METADATA_COMMANDS("keelfs_metadata_commands", "Metadata operations that change the namespace"),
     METADATA_SESSIONS("keelfs_metadata_sessions", "Mounts that have a session"),
     METADATA_LEASES("keelfs_metadata_leases", "Leases that mounts hold"),
-    METADATA_RECALLS("keelfs_metadata_recalls", "Leases that the server asked back"),
+    METADATA_RECALLS("keelfs_metadata_recalls", "Leases that the server recalled"),
     CLUSTER_CHUNKS("keelfs_cluster_chunks", "Chunks of all files"),
-    CLUSTER_CHUNKS_SHORT(
-            "keelfs_cluster_chunks_short",
-            "Chunks with fewer replicas than they should have, by replicas left",
+    CLUSTER_UNDER_REPLICATED(
+            "keelfs_cluster_under_replicated_chunks",
+            "Under-replicated chunks, by replicas left",
             "left"),
     CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems that keelfs status names; 0: healthy"),
-    CLUSTER_HEALING("keelfs_cluster_healing_chunks", "Chunks on their way to another node"),
+    CLUSTER_HEALING(
+            "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),
     CLUSTER_SPACE(
             "keelfs_cluster_space_bytes",
             "Space of all storage nodes that chunks can take: total and free",
             "kind"),
     NODE_UP("keelfs_node_up", "1: the storage node sends heartbeats", "node"),
     NODE_SPACE("keelfs_node_space_bytes", "Space of a node's disk: total and free", "node", "kind"),
-    NODE_TRAFFIC("keelfs_node_traffic_bytes_per_second", "Bytes sent and received", "node"),
-    NODE_SYNC_P99(
-            "keelfs_node_sync_p99_seconds",
-            "Time that 99 of 100 syncs of the node's log did not exceed lately",
+    NODE_THROUGHPUT(
+            "keelfs_node_throughput_bytes_per_second",
+            "Network throughput of a node, sent and received",
             "node"),
+    NODE_FSYNC_P99(
+            "keelfs_node_fsync_p99_seconds", "Recent p99 fsync latency of the node's log", "node"),
     NODE_DISK_ERRORS("keelfs_node_disk_errors", "Reads that failed since the node's start", "node"),
     NODE_CLOCK(
             "keelfs_node_clock_ahead_seconds",
-            "Clock of the node minus that of the server",
+            "Clock skew: the clock of the node minus that of the server",
             "node"),
     NODE_CERTIFICATE(
-            "keelfs_node_certificate_end_time",
-            "End of the node's certificate, seconds since 1970",
+            "keelfs_node_certificate_expiry_timestamp_seconds",
+            "Expiry of the node's certificate, seconds since 1970",
             "node"),
     CLIENT_RATE(
             "keelfs_client_operations_per_second",
-            "Operations of a mount, of its last report: read, write, sync, names",
+            "Operations per second in the last report of a mount: read, write, fsync, metadata",
             "mount",
             "kind"),
-    CLIENT_TRAFFIC(
-            "keelfs_client_traffic_bytes_per_second",
-            "Bytes read and written by the programs on a mount",
+    CLIENT_THROUGHPUT(
+            "keelfs_client_throughput_bytes_per_second",
+            "Read and write throughput of the programs on a mount",
             "mount",
             "kind"),
     CLIENT_P99(
             "keelfs_client_p99_seconds",
-            "Time that 99 of 100 operations of a mount did not exceed",
+            "p99 latency of the operations of a mount",
             "mount",
             "kind"),
     CLIENT_WAIT(
             "keelfs_client_longest_wait_seconds",
-            "Age of the operation that waits for the longest time on a mount",
+            "Age of the oldest blocked operation of a mount",
             "mount"),
     MOUNT_OPERATIONS(
             "keelfs_mount_operation_seconds",
-            "Time of operations that reached the mount: read, write, sync, names",
+            "Latency of operations that reached the mount: read, write, fsync, metadata",
             "kind"),
     MOUNT_BYTES("keelfs_mount_bytes", "Bytes read and written by programs", "kind"),
     MOUNT_READS(
             "keelfs_mount_reads",
-            "Reads in pieces of up to 1 MiB; hit: all bytes were in memory",
+            "Reads in pieces of up to 1 MiB; hit: all bytes were cached or prefetched",
             "kind"),
     MOUNT_CACHED("keelfs_mount_cached_bytes", "Decrypted sectors in memory, clean and dirty"),
-    MOUNT_DIRTY("keelfs_mount_dirty_bytes", "Bytes written by programs and not stored yet"),
+    MOUNT_DIRTY("keelfs_mount_dirty_bytes", "Dirty bytes that wait for write-back"),
     QUORUM_ROUND(
             "keelfs_quorum_round_seconds",
-            "Time until a majority of storage nodes has answered: seal, write, read",
+            "Latency until a quorum of storage nodes has answered: seal, write, read",
             "kind");
 
     private final String id;

@@ -40,7 +40,7 @@ public final class OpenPort implements AutoCloseable {
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final ServerSocket listening = new ServerSocket();
     private final Strangers<Visit> strangers = new Strangers<>(STRANGERS_MAX);
-    private final Semaphore places = new Semaphore(KEPT_MAX);
+    private final Semaphore slots = new Semaphore(KEPT_MAX);
     private final Set<Visit> visits = ConcurrentHashMap.newKeySet();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private final Executor threads;
@@ -73,7 +73,7 @@ public final class OpenPort implements AutoCloseable {
          * @return false when too many connections are kept already
          */
         public boolean keep() {
-            kept = places.tryAcquire();
+            kept = slots.tryAcquire();
             if (kept) {
                 strangers.remove(this);
             }
@@ -163,7 +163,7 @@ public final class OpenPort implements AutoCloseable {
             visits.remove(visit);
             strangers.remove(visit);
             if (visit.kept) {
-                places.release();
+                slots.release();
             }
         }
     }

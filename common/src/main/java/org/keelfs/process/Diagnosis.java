@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipOutputStream;
+import org.keelfs.base.Plural;
 
 /** Packs the state of this process for a bug report. Stateless. */
 public final class Diagnosis {
@@ -57,7 +58,7 @@ public final class Diagnosis {
         return """
         keelfs %s
         java %s, %s
-        running for %d s, %d processors
+        running for %d s, %s
         heap %d of %d MiB
         """
                 .formatted(
@@ -65,7 +66,7 @@ public final class Diagnosis {
                         runtime.getVmVersion(),
                         runtime.getInputArguments(),
                         runtime.getUptime() / 1_000,
-                        Runtime.getRuntime().availableProcessors(),
+                        Plural.of(Runtime.getRuntime().availableProcessors(), "processor"),
                         Runtime.getRuntime().totalMemory() >> 20,
                         Runtime.getRuntime().maxMemory() >> 20);
     }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
+import org.keelfs.base.Plural;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -44,9 +45,7 @@ public record ClusterHealth(StatusReply status) {
         }
         int more = all.size() - 1;
         return all.getFirst().text()
-                + (more == 0
-                        ? ""
-                        : " (and %d more problem%s)".formatted(more, more == 1 ? "" : "s"));
+                + (more == 0 ? "" : " (and %s)".formatted(Plural.of(more, "more problem")));
     }
 
     /** Whether all chunks have all of their replicas, with the latest writes. */
@@ -69,22 +68,33 @@ public record ClusterHealth(StatusReply status) {
         if (!status.getCounted()) {
             return "the chunks are still being counted";
         }
+        long chunks = status.getChunks();
         if (isReplicated()) {
-            return "all %,d chunks have all of their replicas".formatted(status.getChunks());
+            return chunks == 0
+                    ? "no chunks are stored"
+                    : Plural.form(
+                            chunks,
+                            "1 chunk has all of its replicas",
+                            "all %,d chunks have all of their replicas".formatted(chunks));
         }
         if (status.getShortChunksCount() == 0) {
-            return "%s may have missed writes to some of the %,d chunks, %s"
-                    .formatted(String.join(", ", catchingUp()), status.getChunks(), comparison());
+            return "%s may have missed writes to %s%s, %s"
+                    .formatted(
+                            String.join(", ", catchingUp()),
+                            Plural.form(chunks, "", "some of the "),
+                            Plural.of(chunks, "chunk"),
+                            comparison());
         }
         var missing = new StringJoiner(", ");
         for (ShortChunks each : status.getShortChunksList()) {
             missing.add(
-                    "%,d of %,d chunks have %d of %d replicas"
+                    "%,d of %s %s %d of %s"
                             .formatted(
                                     each.getChunks(),
-                                    status.getChunks(),
+                                    Plural.of(chunks, "chunk"),
+                                    Plural.form(each.getChunks(), "has", "have"),
                                     each.getLeft(),
-                                    each.getOf()));
+                                    Plural.of(each.getOf(), "replica")));
         }
         return missing + ", " + healing();
     }
@@ -96,8 +106,8 @@ public record ClusterHealth(StatusReply status) {
         long left = status.getNodesList().stream().mapToLong(NodeStatus::getUnrepairedChunks).sum();
         return left == 0
                 ? "and the replicas are being compared"
-                : "and %,d replicas could not be compared or repaired: run keelfs fsck"
-                        .formatted(left);
+                : "and %s could not be compared or repaired: run keelfs fsck"
+                        .formatted(Plural.of(left, "replica"));
     }
 
     /** The progress of healing, or the reason why it stands still. */
@@ -136,9 +146,12 @@ public record ClusterHealth(StatusReply status) {
         addMetadata(all);
         if (status.getLostSectors() > 0) {
             String text =
-                    "%,d sectors of 4 KiB have no good copy%s: keelfs fsck names the files and ranges"
+                    "%s no good copy%s: keelfs fsck names the files and ranges"
                             .formatted(
-                                    status.getLostSectors(),
+                                    Plural.of(
+                                            status.getLostSectors(),
+                                            "sector of 4 KiB has",
+                                            "sectors of 4 KiB have"),
                                     status.getNodesList().stream().allMatch(NodeStatus::getAlive)
                                             ? ""
                                             : " on the nodes that answer");
@@ -146,8 +159,9 @@ public record ClusterHealth(StatusReply status) {
         }
         if (status.getNonVotingChunks() > 0) {
             String text =
-                    ("%,d chunks cannot be read, because stores are older copies: start the newer stores, or run keelfs fsck --repair --from-one-replica")
-                            .formatted(status.getNonVotingChunks());
+                    Plural.of(status.getNonVotingChunks(), "chunk")
+                            + " cannot be read, because stores are older copies: start the newer"
+                            + " stores, or run keelfs fsck --repair --from-one-replica";
             all.add(new Concern("non-voting", text, Duration.ofMinutes(1)));
         }
         if (!isReplicated()) {
@@ -165,9 +179,9 @@ public record ClusterHealth(StatusReply status) {
         }
         addSpace(all);
         for (MountStatus mount : status.getMountsList()) {
-            String place = "mount " + mount.getHost() + ":" + mount.getDirectory();
-            addClock(all, place, mount.getClockAheadMs());
-            addCertificate(all, place, mount.getCertificateUntilMs());
+            String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
+            addClock(all, name, mount.getClockAheadMs());
+            addCertificate(all, name, mount.getCertificateUntilMs());
         }
         addShared(all, status.getSharedHostChunks(), "on one host");
         addShared(all, status.getSharedRackChunks(), "in one rack");
@@ -201,8 +215,8 @@ public record ClusterHealth(StatusReply status) {
         }
         if (status.getMissingChunks() > 0) {
             String text =
-                    "%,d chunks were not found after the restore: keelfs fsck names their files"
-                            .formatted(status.getMissingChunks());
+                    Plural.of(status.getMissingChunks(), "chunk was", "chunks were")
+                            + " not found after the restore: keelfs fsck names the files";
             all.add(new Concern("missing", text, Duration.ofMinutes(1)));
         }
     }
@@ -224,13 +238,13 @@ public record ClusterHealth(StatusReply status) {
         addPort(all, name, node);
         if (node.getDiskFailing()) {
             String text =
-                    "%s has a bad disk, which returned %,d errors: replace it when the node is empty"
-                            .formatted(name, node.getDiskErrors());
+                    "%s has a bad disk, which returned %s: replace it when the node is empty"
+                            .formatted(name, Plural.of(node.getDiskErrors(), "error"));
             all.add(new Concern("disk:" + node.getNode(), text, Duration.ZERO));
         } else if (node.getDiskErrors() > 0) {
             String text =
-                    "%s had %,d disk errors: look at its disk"
-                            .formatted(name, node.getDiskErrors());
+                    "%s had %s: look at its disk"
+                            .formatted(name, Plural.of(node.getDiskErrors(), "disk error"));
             all.add(new Concern("errors:" + node.getNode(), text, Duration.ZERO));
         }
         if (node.getFreeBytes() * 100 < node.getTotalBytes() * FREE_MIN) {
@@ -243,7 +257,7 @@ public record ClusterHealth(StatusReply status) {
                 && node.getSyncP99Us() >= SLOWER * others
                 && others > 0) {
             String text =
-                    "%s is slow: its disk takes up to %d ms to store data, the others %d ms"
+                    "%s is slow: its p99 fsync latency is %d ms, that of the other nodes %d ms"
                             .formatted(name, node.getSyncP99Us() / 1_000, others / 1_000);
             all.add(new Concern("slow:" + node.getNode(), text, Duration.ofMinutes(2)));
         }
@@ -309,7 +323,7 @@ public record ClusterHealth(StatusReply status) {
         Duration left = Duration.ofMillis(untilMs - System.currentTimeMillis());
         if (untilMs != 0 && left.compareTo(CERTIFICATE) < 0) {
             String text =
-                    "the certificate of %s ends in %s: it was not renewed, see its log"
+                    "the certificate of %s expires in %s: it was not renewed, see its log"
                             .formatted(who, Units.time(left));
             all.add(new Concern("certificate:" + who, text, Duration.ZERO));
         }
@@ -318,8 +332,8 @@ public record ClusterHealth(StatusReply status) {
     private static void addShared(List<Concern> all, long chunks, String where) {
         if (chunks > 0) {
             String text =
-                    "%,d chunks have several replicas %s: they move when others have room"
-                            .formatted(chunks, where);
+                    "%s several replicas %s: they move when others have room"
+                            .formatted(Plural.of(chunks, "chunk has", "chunks have"), where);
             all.add(new Concern("shared:" + where, text, Duration.ofDays(1)));
         }
     }

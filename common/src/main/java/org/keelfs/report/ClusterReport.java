@@ -33,7 +33,7 @@ public record ClusterReport(
         long leases,
         long deletedChunksWaiting,
         List<MountSummary> busiestMounts) {
-    private static final List<String> KINDS = List.of("read", "write", "sync", "names");
+    private static final List<String> KINDS = List.of("read", "write", "fsync", "metadata");
 
     /** Chunks that have only some of their replicas. */
     public record Missing(int replicasLeft, int replicas, long chunks) {}
@@ -56,7 +56,7 @@ public record ClusterReport(
      * @param diskErrors reads that failed since the start of the node
      * @param damagedSectors that wait for their repair
      * @param repairedSectors since the start of the node
-     * @param syncP99Ms time in which 99 of 100 writes were synced to its disk lately
+     * @param fsyncP99Ms recent p99 latency of writing and syncing its log
      * @param lastScrubMs when all sectors had been read, milliseconds since 1970; 0: not yet
      */
     public record Node(
@@ -75,7 +75,7 @@ public record ClusterReport(
             long damagedSectors,
             long repairedSectors,
             long lastScrubMs,
-            double syncP99Ms,
+            double fsyncP99Ms,
             double clockAheadSeconds) {}
 
     public static ClusterReport of(StatusReply status) {
@@ -109,7 +109,7 @@ public record ClusterReport(
      * @param mount host and directory
      * @param address of its connection; empty: it has none
      * @param clockAheadSeconds of the server's clock
-     * @param operations by kind: read, write, sync, names
+     * @param operations by kind: read, write, fsync, metadata
      */
     public record MountSummary(
             String mount,
@@ -124,7 +124,7 @@ public record ClusterReport(
     /**
      * Of the last seconds.
      *
-     * @param p99Ms time that 99 of 100 operations did not exceed
+     * @param p99Ms p99 latency
      */
     public record Operations(double perSecond, long bytesPerSecond, double p50Ms, double p99Ms) {}
 
@@ -137,7 +137,7 @@ public record ClusterReport(
 
     private static MountSummary mount(MountStatus mount) {
         return new MountSummary(
-                place(mount),
+                location(mount),
                 mount.getVolume(),
                 mount.getVersion(),
                 mount.getAddress(),
@@ -171,7 +171,7 @@ public record ClusterReport(
     }
 
     /** Host and directory; the address before the first report. */
-    public static String place(MountStatus mount) {
+    public static String location(MountStatus mount) {
         return mount.getHost().isEmpty()
                 ? "session " + mount.getSession() + " " + mount.getAddress()
                 : mount.getHost() + ":" + mount.getDirectory();

@@ -22,16 +22,16 @@ final class MetersTest {
         var meters = new Meters();
         var sync = new LatencyHistogram();
         sync.add(1_000_000);
-        meters.histogram(Metric.STORE_SYNC, sync);
+        meters.histogram(Metric.STORE_FSYNC, sync);
         meters.counter(Metric.RPC_REQUESTS, () -> 7);
         // Two mounts may have one name while the server does not know that the old one is dead.
         meters.gauges(
                 Metric.NODE_UP, () -> Stream.of(new Sample(0, "a\"b"), new Sample(1, "a\"b")));
         String text = meters.scrape();
-        assertTrue(text.contains("# TYPE keelfs_store_sync_seconds histogram"), text);
-        assertTrue(text.contains("keelfs_store_sync_seconds_bucket{le=\"0.001048576\"} 1"), text);
-        assertTrue(text.contains("keelfs_store_sync_seconds_bucket{le=\"+Inf\"} 1"), text);
-        assertTrue(text.contains("keelfs_store_sync_seconds_sum 0.001"), text);
+        assertTrue(text.contains("# TYPE keelfs_store_fsync_seconds histogram"), text);
+        assertTrue(text.contains("keelfs_store_fsync_seconds_bucket{le=\"0.001048576\"} 1"), text);
+        assertTrue(text.contains("keelfs_store_fsync_seconds_bucket{le=\"+Inf\"} 1"), text);
+        assertTrue(text.contains("keelfs_store_fsync_seconds_sum 0.001"), text);
         assertTrue(text.contains("keelfs_rpc_requests_total 7.0"), text);
         assertTrue(text.contains("keelfs_node_up{node=\"a\\\"b\"} 1.0"), text);
     }

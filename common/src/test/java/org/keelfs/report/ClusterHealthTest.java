@@ -114,9 +114,33 @@ final class ClusterHealthTest {
         }
         assertEquals(
                 List.of(
-                        "node 3 (n) is slow: its disk takes up to 90 ms to store data, the others 8"
+                        "node 3 (n) is slow: its p99 fsync latency is 90 ms, that of the other nodes 8"
                                 + " ms"),
                 health().attention());
+    }
+
+    @Test
+    void countsOneInTheSingular() {
+        assertEquals(
+                "healthy: no chunks are stored",
+                new ClusterHealth(status.clone().setChunks(0).build()).summary());
+        status.setChunks(1);
+        assertEquals("healthy: 1 chunk has all of its replicas", health().summary());
+        miss(2, 3, 1);
+        status.setLostSectors(1).setMissingChunks(1).setSharedRackChunks(1);
+        status.addNodes(
+                NodeStatus.newBuilder().setNode(1).setName("n").setAlive(true).setDiskErrors(1));
+        assertEquals(
+                List.of(
+                        "1 chunk was not found after the restore: keelfs fsck names the files",
+                        "1 sector of 4 KiB has no good copy: keelfs fsck names the files and ranges",
+                        "1 of 1 chunk has 2 of 3 replicas, healing has not begun",
+                        "node 1 (n) had 1 disk error: look at its disk",
+                        "1 chunk has several replicas in one rack: they move when others have room"),
+                health().attention());
+        status.setChunks(2);
+        assertEquals(
+                "1 of 2 chunks has 2 of 3 replicas, healing has not begun", health().replicas());
     }
 
     @Test
@@ -145,7 +169,7 @@ final class ClusterHealthTest {
                 List.of(
                         "the clock of mount db1:/mnt is 3.0 s behind that of the metadata server:"
                                 + " synchronize them",
-                        "the certificate of mount db1:/mnt ends in 5 days: it was not renewed, see"
+                        "the certificate of mount db1:/mnt expires in 5 days: it was not renewed, see"
                                 + " its log"),
                 health().attention());
     }

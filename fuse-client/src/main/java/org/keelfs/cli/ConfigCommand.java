@@ -19,14 +19,14 @@ final class ConfigCommand {
     @Command(
             name = "describe",
             description = {
-                "Prints all settings of a part with their defaults, as a configuration file.",
+                "Prints all settings of a process with their defaults, as a configuration file.",
                 "Each can also be set by the environment: lease-term-ms by KEELFS_LEASE_TERM_MS."
             })
     static final class Describe implements Callable<Integer> {
         @Parameters(
-                paramLabel = "PART",
+                paramLabel = "PROCESS",
                 description = "mount, metadata-server, storage-node or admin.")
-        String part = "";
+        String process = "";
 
         @Override
         public Integer call() {
@@ -36,18 +36,18 @@ final class ConfigCommand {
 
         private Class<? extends Record> settings() {
             for (Daemon daemon : ServiceLoader.load(Daemon.class)) {
-                if (daemon.name().equals(part)) {
+                if (daemon.name().equals(process)) {
                     return daemon.settings();
                 }
             }
-            return switch (part) {
+            return switch (process) {
                 case "mount" -> MountConfig.class;
                 case "admin" -> AdminConfig.class;
                 default ->
                         throw new CliException(
                                 ExitCode.USAGE,
-                                "no part '"
-                                        + part
+                                "no process '"
+                                        + process
                                         + "': mount, metadata-server, storage-node or admin");
             };
         }

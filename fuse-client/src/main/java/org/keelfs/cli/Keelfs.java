@@ -30,7 +30,7 @@ import picocli.CommandLine.ParseResult;
             "5:refused: wrong password or certificate, no permission",
             "6:in use: port, mount point, store or name",
             "7:the servers do not answer",
-            "8:some chunks have too few replicas, or fsck has left something"
+            "8:the cluster is not healthy, or fsck has left a problem"
         })
 public class Keelfs {
     /** Runs one command and ends the process with its {@code ExitCode}. */

@@ -162,7 +162,7 @@ final class NodeHealthTest {
         int port = ports.getLast().port();
         ports.getLast().closePort();
         await(15, hasProblem("(node3) cannot be reached at 127.0.0.1:" + port));
-        await(10, hasProblem("1 of 1 chunks have 2 of 3 replicas"));
+        await(10, hasProblem("1 of 1 chunk has 2 of 3 replicas"));
         ports.getLast().openPort(port);
         await(10, status -> status.getNodes(2).getState() == NodeState.UP);
         assertTrue(status().getNodes(2).getCatchingUp());
@@ -231,8 +231,8 @@ final class NodeHealthTest {
         assertEquals(0, newChunk().getErrno());
         add(8);
         ports.get(1).closePort();
-        assertRefused(remove("node1"), "1 of its 1 chunks could not be used");
-        assertRefused(order("node1", NodeDuty.MAINTAINED), "1 of its 1 chunks could not be used");
+        assertRefused(remove("node1"), "1 of its 1 chunk could not be used");
+        assertRefused(order("node1", NodeDuty.MAINTAINED), "1 of its 1 chunk could not be used");
         assertEquals(0, order("node2", NodeDuty.MAINTAINED).getErrno());
     }
 

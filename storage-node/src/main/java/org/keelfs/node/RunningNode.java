@@ -290,7 +290,7 @@ public final class RunningNode implements AutoCloseable {
             DiskErrors errors) {
         var meters = new Meters();
         var commit = store.commit();
-        meters.histogram(Metric.STORE_SYNC, commit.commits());
+        meters.histogram(Metric.STORE_FSYNC, commit.commits());
         meters.counter(Metric.STORE_APPENDED, commit::byteCount);
         meters.gauges(
                 Metric.STORE_SPACE,

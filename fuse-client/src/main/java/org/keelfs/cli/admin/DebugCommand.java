@@ -128,21 +128,23 @@ public final class DebugCommand {
             return entry.getName().replaceAll("[^A-Za-z0-9._-]", "_");
         }
 
-        /** Adds what a part sent, in a directory of its own. A part that is silent is noted. */
-        private void add(ZipOutputStream zip, String part, Question question)
+        /**
+         * Adds what a process sent, in a directory of its own. A process that is silent is noted.
+         */
+        private void add(ZipOutputStream zip, String process, Question question)
                 throws IOException, InterruptedException {
             byte[] packed;
             try {
                 packed = question.ask();
             } catch (RpcException | FsException e) {
-                missing.add(part + " is missing: " + e.getMessage());
+                missing.add(process + " is missing: " + e.getMessage());
                 return;
             }
             try (var from = new ZipInputStream(new ByteArrayInputStream(packed))) {
                 for (ZipEntry entry = from.getNextEntry();
                         entry != null;
                         entry = from.getNextEntry()) {
-                    zip.putNextEntry(new ZipEntry(part + "/" + fileName(entry)));
+                    zip.putNextEntry(new ZipEntry(process + "/" + fileName(entry)));
                     from.transferTo(zip);
                     zip.closeEntry();
                 }

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -23,9 +24,9 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "fsck",
         description = {
-            "Checks names, chunks and replicas against each other while programs go on.",
+            "Checks metadata, chunks and replicas against each other, while the cluster is in use.",
             "Changes nothing without --repair.",
-            "Ends with exit code 8 when something is left that is wrong.",
+            "Ends with exit code 8 when a problem is left.",
             "It may be interrupted and run again."
         })
 public final class FsckCommand implements Callable<Integer> {
@@ -110,13 +111,12 @@ public final class FsckCommand implements Callable<Integer> {
         String orphans =
                 reply.getOrphans() == 0
                         ? ""
-                        : "; nodes dropped %,d replicas that no file needs"
-                                .formatted(reply.getOrphans());
+                        : "; nodes dropped " + Plural.of(reply.getOrphans(), "orphaned replica");
         if (reply.getLeft() > 0) {
-            return "%,d problems are left%s".formatted(reply.getLeft(), orphans);
+            return Plural.of(reply.getLeft(), "problem is", "problems are") + " left" + orphans;
         }
-        return (found == 0 ? "clean" : "clean: %,d problems are repaired".formatted(found))
-                + orphans;
+        String repaired = Plural.of(found, "problem is", "problems are") + " repaired";
+        return (found == 0 ? "clean" : "clean: " + repaired) + orphans;
     }
 
     private static void print(FsckFinding finding) {

@@ -3,6 +3,7 @@ package org.keelfs.cli.admin;
 import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
@@ -20,8 +21,8 @@ import picocli.CommandLine.TypeConversionException;
 @Command(
         name = "heal",
         description = {
-            "Shows, pauses and limits the copying of chunks to other storage nodes.",
-            "Without a command it only changes the limit."
+            "Shows, pauses and limits healing: the copying of replicas to other storage nodes.",
+            "Without a subcommand, --rate changes the rate limit."
         },
         subcommands = {HealCommand.Status.class, HealCommand.Pause.class, HealCommand.Resume.class})
 public final class HealCommand implements Callable<Integer> {
@@ -33,7 +34,7 @@ public final class HealCommand implements Callable<Integer> {
             names = "--rate",
             paramLabel = "BYTES",
             converter = Rate.class,
-            description = "Bytes per second that each node copies at most, as 200M or 1G.")
+            description = "Highest healing throughput of each node, per second, as 200M or 1G.")
     long rate;
 
     @Override
@@ -69,7 +70,7 @@ public final class HealCommand implements Callable<Integer> {
     @Command(
             name = "status",
             description = {
-                "Says what is being copied. Ends with exit code 8 when some chunks miss replicas."
+                "Shows the progress of healing. Ends with exit code 8 when chunks are under-replicated."
             })
     static final class Status implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
@@ -81,9 +82,9 @@ public final class HealCommand implements Callable<Integer> {
                 var health = new ClusterHealth(status);
                 System.out.println(health.replicas());
                 System.out.printf(
-                        "%s; %,d chunks (%s) done, %d on their way, at most %s/s for each node%n",
-                        status.getHealingMs() == 0 ? "nothing has to move" : health.healing(),
-                        status.getHealedChunks(),
+                        "%s; %s (%s) healed, %d in progress, rate limit %s/s per node%n",
+                        status.getHealingMs() == 0 ? "nothing to heal" : health.healing(),
+                        Plural.of(status.getHealedChunks(), "chunk"),
                         Units.bytes(status.getHealedBytes()),
                         status.getHealingChunks(),
                         Units.bytes(status.getHealingBytesPerSecond()));
@@ -92,9 +93,7 @@ public final class HealCommand implements Callable<Integer> {
         }
     }
 
-    @Command(
-            name = "pause",
-            description = "Begins no more copies until `resume`, also after a restart.")
+    @Command(name = "pause", description = "Pauses healing until `resume`, also after a restart.")
     static final class Pause implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 
@@ -104,7 +103,7 @@ public final class HealCommand implements Callable<Integer> {
         }
     }
 
-    @Command(name = "resume", description = "Ends a pause.")
+    @Command(name = "resume", description = "Resumes healing.")
     static final class Resume implements Callable<Integer> {
         @Mixin AdminOptions admin = new AdminOptions();
 

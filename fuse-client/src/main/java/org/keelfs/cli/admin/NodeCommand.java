@@ -3,6 +3,7 @@ package org.keelfs.cli.admin;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
@@ -23,7 +24,7 @@ import picocli.CommandLine.TypeConversionException;
 /** The command {@code keelfs node}. */
 @Command(
         name = "node",
-        description = "Shows, empties, replaces and removes storage nodes.",
+        description = "Lists, drains, replaces and removes storage nodes.",
         subcommands = {
             NodeCommand.ListAll.class,
             NodeCommand.Drain.class,
@@ -36,13 +37,17 @@ public final class NodeCommand {
     static final class Target {
         @Mixin AdminOptions admin = new AdminOptions();
 
-        @Parameters(index = "0", arity = "0..1", paramLabel = "NODE", description = "Its name.")
+        @Parameters(
+                index = "0",
+                arity = "0..1",
+                paramLabel = "NODE",
+                description = "Name of the node.")
         String node = "";
 
         @Option(
                 names = "--id",
                 paramLabel = "N",
-                description = "Its ID in `status`, instead of the name.")
+                description = "ID of the node in `status`, instead of the name.")
         int id;
 
         private void check() {
@@ -88,7 +93,7 @@ public final class NodeCommand {
                 if (json) {
                     JsonOutput.print(ClusterReport.nodes(status));
                 } else {
-                    StatusCommand.printNodes(status);
+                    StatusCommand.nodes(status).print();
                 }
             }
             return ExitCode.OK;
@@ -163,10 +168,10 @@ public final class NodeCommand {
             while (reply.getChunks() > 0) {
                 long left = reply.getChunks();
                 String text =
-                        "%s: %,d chunks left%s"
+                        "%s: %s left%s"
                                 .formatted(
                                         name(reply),
-                                        left,
+                                        Plural.of(left, "chunk"),
                                         reply.getMessage().isEmpty()
                                                 ? ""
                                                 : "; " + reply.getMessage());
@@ -223,8 +228,11 @@ public final class NodeCommand {
                             .setForce(force);
             var reply = change(target, request);
             return say(
-                    "%s may be away for %s; its %,d chunks stay there"
-                            .formatted(name(reply), Units.time(time), reply.getChunks()));
+                    "%s may be away for %s; its %s there"
+                            .formatted(
+                                    name(reply),
+                                    Units.time(time),
+                                    Plural.of(reply.getChunks(), "chunk stays", "chunks stay")));
         }
     }
 
@@ -269,8 +277,8 @@ public final class NodeCommand {
             try (var server = target.admin.connect()) {
                 var removed = server.removeNode(request.build());
                 return say(
-                        "%s is removed; %,d chunks had a replica there"
-                                .formatted(name(removed), removed.getChunks()));
+                        "%s is removed; %s had a replica there"
+                                .formatted(name(removed), Plural.of(removed.getChunks(), "chunk")));
             }
         }
     }

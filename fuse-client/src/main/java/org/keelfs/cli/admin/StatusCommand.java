@@ -2,9 +2,11 @@ package org.keelfs.cli.admin;
 
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
@@ -30,12 +32,12 @@ public final class StatusCommand implements Callable<Integer> {
             names = "--wait-nodes",
             paramLabel = "N",
             defaultValue = "0",
-            description = "Wait until so many storage nodes are alive.")
+            description = "Wait until this many storage nodes are alive.")
     int waitNodes;
 
     @Option(
             names = "--heard",
-            description = "Of these count only nodes heard from since this command began.")
+            description = "Count only nodes that sent a heartbeat after this command began.")
     boolean heard;
 
     @Option(
@@ -58,10 +60,13 @@ public final class StatusCommand implements Callable<Integer> {
                 if (System.nanoTime() > deadlineNs) {
                     throw new CliException(
                             ExitCode.UNREACHABLE,
-                            seen(status, startNs)
-                                    + " of "
-                                    + waitNodes
-                                    + " storage nodes are alive");
+                            "%s alive, not %d"
+                                    .formatted(
+                                            Plural.of(
+                                                    seen(status, startNs),
+                                                    "storage node is",
+                                                    "storage nodes are"),
+                                            waitNodes));
                 }
                 AdminConnection.pause();
                 status = server.status();
@@ -91,7 +96,7 @@ public final class StatusCommand implements Callable<Integer> {
     private static void print(StatusReply status) {
         var health = new ClusterHealth(status);
         System.out.println(health.summary());
-        printNodes(status);
+        nodes(status).print();
         health.attention().stream().skip(1).forEach(System.out::println);
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
@@ -103,13 +108,14 @@ public final class StatusCommand implements Callable<Integer> {
                 status.getLeases());
     }
 
-    static void printNodes(StatusReply status) {
-        System.out.printf(
-                "%-4s %-12s %-21s %-10s %-16s %10s %10s %8s %12s%n",
-                "ID", "NODE", "ADDRESS", "RACK", "STATE", "FREE", "TOTAL", "CHUNKS", "LOAD");
+    /** The table of the storage nodes. */
+    static Table nodes(StatusReply status) {
+        var table =
+                new Table()
+                        .left("ID", "NODE", "ADDRESS", "RACK", "STATE")
+                        .right("FREE", "TOTAL", "CHUNKS", "THROUGHPUT");
         for (NodeStatus node : status.getNodesList()) {
-            System.out.printf(
-                    "%-4d %-12s %-21s %-10s %-16s %10s %10s %8d %12s%n",
+            table.add(
                     node.getNode(),
                     node.getName(),
                     Endpoints.of(node.getHost(), node.getPort()),
@@ -120,5 +126,6 @@ public final class StatusCommand implements Callable<Integer> {
                     node.getChunks(),
                     Units.bytes(node.getBytesPerSecond()) + "/s");
         }
+        return table;
     }
 }

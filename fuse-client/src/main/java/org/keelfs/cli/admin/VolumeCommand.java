@@ -51,7 +51,7 @@ public final class VolumeCommand {
                 names = "--replicas",
                 paramLabel = "R",
                 defaultValue = "3",
-                description = "Storage nodes that keep each chunk; default: ${DEFAULT-VALUE}.")
+                description = "Replicas of each chunk; default: ${DEFAULT-VALUE}.")
         int replicas;
 
         @Option(
@@ -64,7 +64,7 @@ public final class VolumeCommand {
         @Option(
                 names = "--owner",
                 paramLabel = "UID:GID",
-                description = "Owner of the root directory, as numbers; default: who asks.")
+                description = "Owner of the root directory, as numbers; default: the calling user.")
         @Nullable String owner;
 
         @Option(

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -18,7 +19,7 @@ import picocli.CommandLine.Option;
         name = "certificates",
         description = {
             "Lists the last certificate of each name: valid, expired or revoked.",
-            "Of one that was issued on another host, the server knows only a part."
+            "Some fields are unknown for a certificate that was issued on another host."
         })
 final class ClusterCertificates implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
@@ -44,18 +45,16 @@ final class ClusterCertificates implements Callable<Integer> {
             JsonOutput.print(all);
             return ExitCode.OK;
         }
-        int width = all.stream().mapToInt(each -> each.name().length()).reduce(4, Math::max);
-        String line = "%-" + width + "s  %-8s  %-7s  %-20s  %s%n";
-        System.out.printf(line, "NAME", "ROLE", "STATE", "ISSUED", "VALID UNTIL");
+        var table = new Table().left("NAME", "ROLE", "STATE", "ISSUED", "VALID UNTIL");
         for (Listed each : all) {
-            System.out.printf(
-                    line,
+            table.add(
                     each.name(),
                     Objects.requireNonNullElse(each.role(), "-"),
                     each.state(),
                     Objects.requireNonNullElse(each.issued(), "-"),
                     Objects.requireNonNullElse(each.validUntil(), "-"));
         }
+        table.print();
         return ExitCode.OK;
     }
 

@@ -57,7 +57,7 @@ public final class ClusterCommand {
                 names = "--rack",
                 paramLabel = "RACK",
                 defaultValue = "",
-                description = "What fails together with this host.")
+                description = "Rack (failure domain) of this host.")
         String rack = "";
 
         ConfigFiles files() {
@@ -143,13 +143,13 @@ public final class ClusterCommand {
         @Override
         public Integer call() throws Exception {
             InstallPaths paths = InstallPaths.of(dir);
-            List<ServerProcess> parts = new ConfigFiles(paths).parts();
-            if (parts.isEmpty()) {
+            List<ServerProcess> servers = new ConfigFiles(paths).servers();
+            if (servers.isEmpty()) {
                 throw new CliException(
                         ExitCode.NOT_FOUND, "no servers are set up in " + paths.conf());
             }
             try (Services services = new ChildProcesses(paths.log())) {
-                services.start(parts);
+                services.start(servers);
                 services.run();
             }
             return ExitCode.OK;

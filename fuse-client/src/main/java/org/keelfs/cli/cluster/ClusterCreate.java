@@ -66,15 +66,14 @@ final class ClusterCreate implements Callable<Integer> {
             names = "--replicas",
             paramLabel = "R",
             defaultValue = "3",
-            description = "Storage nodes that keep each chunk; default: ${DEFAULT-VALUE}.")
+            description = "Replicas of each chunk; default: ${DEFAULT-VALUE}.")
     int replicas;
 
     @Option(
             names = "--invite",
             paramLabel = "N",
             defaultValue = "1",
-            description =
-                    "Prints commands for so many hosts that store; default: ${DEFAULT-VALUE}.")
+            description = "Prints commands for this many storage hosts; default: ${DEFAULT-VALUE}.")
     int invitations;
 
     @Option(
@@ -82,7 +81,7 @@ final class ClusterCreate implements Callable<Integer> {
             paramLabel = "N",
             defaultValue = "0",
             description =
-                    "Then prints commands for so many hosts that mount. Only these get the"
+                    "Then prints commands for this many client hosts. Only these get the"
                             + " password of the volume.")
     int clients;
 
@@ -110,7 +109,7 @@ final class ClusterCreate implements Callable<Integer> {
             files.prepare();
             try (var _ = files.lock()) {
                 configure(files);
-                services.start(files.parts());
+                services.start(files.servers());
                 makeVolumeAndInvite(files.paths(), services);
             }
             services.run();
@@ -158,9 +157,9 @@ final class ClusterCreate implements Callable<Integer> {
         }
         issue(authority, hostname + "-client1", Role.CLIENT);
         files.client("client", VolumeCommand.MAIN, hostname + "-client1", server, "");
-        List<String> parts = new ArrayList<>(List.of("metadata1", "admin", "client"));
-        parts.addAll(files.names("node"));
-        for (var expired : files.expired(parts).entrySet()) {
+        List<String> processes = new ArrayList<>(List.of("metadata1", "admin", "client"));
+        processes.addAll(files.names("node"));
+        for (var expired : files.expired(processes).entrySet()) {
             PemFile.write(expired.getKey(), authority.renew(expired.getValue()));
             System.err.println("renewed " + expired.getKey());
         }

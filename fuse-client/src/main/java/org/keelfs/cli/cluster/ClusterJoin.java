@@ -64,21 +64,21 @@ final class ClusterJoin implements Callable<Integer> {
         ClusterCommand.requireDirectories(disks);
         JoinToken invitation = JoinToken.decode(token);
         requireSameCluster(files.paths(), invitation);
-        List<String> parts = new ArrayList<>();
+        List<String> processes = new ArrayList<>();
         if (again || !disks.isEmpty()) {
-            parts.addAll(files.names("node"));
+            processes.addAll(files.names("node"));
         }
-        boolean stores = !disks.isEmpty() || !parts.isEmpty();
+        boolean stores = !disks.isEmpty() || !processes.isEmpty();
         if (again || client) {
-            parts.add("client");
+            processes.add("client");
         }
         if (!stores) {
-            join(files, invitation, parts);
+            join(files, invitation, processes);
             return ExitCode.OK;
         }
         try (Services services = options.services()) {
-            join(files, invitation, parts);
-            services.start(files.parts());
+            join(files, invitation, processes);
+            services.start(files.servers());
             services.run();
         }
         return ExitCode.OK;
@@ -100,9 +100,9 @@ final class ClusterJoin implements Callable<Integer> {
     }
 
     /**
-     * @param parts whose certificates are renewed if they have expired
+     * @param processes whose certificates are renewed if they have expired
      */
-    private void join(ConfigFiles files, JoinToken invitation, List<String> parts)
+    private void join(ConfigFiles files, JoinToken invitation, List<String> processes)
             throws IOException {
         // This may fail, for example without root. So it runs before the token is used up.
         files.prepare();
@@ -113,7 +113,7 @@ final class ClusterJoin implements Callable<Integer> {
                     fresh.add(disk);
                 }
             }
-            obtainCertificates(files, invitation, fresh, files.expired(parts));
+            obtainCertificates(files, invitation, fresh, files.expired(processes));
         } catch (CertificateEncodingException e) {
             throw new IOException("a certificate of this host is unusable", e);
         }

@@ -78,23 +78,23 @@ public final class DownCommand implements Callable<Integer> {
      * The mounts end first: they need the servers to save their data. The storage nodes are next:
      * their last heartbeat tells the metadata server where their logs end.
      */
-    private void stop(LocalCluster cluster, LocalProcesses parts)
+    private void stop(LocalCluster cluster, LocalProcesses processes)
             throws IOException, InterruptedException {
         boolean trained = System.getenv("KEELFS_AOT_TRAIN") != null;
         List<String> mounts = cluster.files().names("mount");
-        for (String name : parts.end(mounts, trained ? TRAINED_S : MOUNT_S)) {
+        for (String name : processes.end(mounts, trained ? TRAINED_S : MOUNT_S)) {
             tell(
                     ExitCode.UNSAVED,
                     "%s hung and was ended; what it had not saved is lost (log: %s)"
-                            .formatted(name, parts.log(name)));
+                            .formatted(name, processes.log(name)));
         }
         for (String name : mounts) {
             takeAway(cluster, name);
         }
         List<String> servers = new ArrayList<>(cluster.files().names("node"));
-        var _ = parts.askToEnd(servers, NODES_FIRST_S);
+        var _ = processes.askToEnd(servers, NODES_FIRST_S);
         servers.addAll(cluster.files().names("metadata"));
-        for (String name : parts.end(servers, trained ? TRAINED_S : SERVER_S)) {
+        for (String name : processes.end(servers, trained ? TRAINED_S : SERVER_S)) {
             tell(
                     ExitCode.OK,
                     name + " hung and was ended; all that it had acknowledged is on its disk");

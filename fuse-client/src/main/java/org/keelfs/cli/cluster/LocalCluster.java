@@ -36,7 +36,7 @@ final class LocalCluster {
 
     private static final int PORTS = 11_000;
 
-    /** The kernel may still be closing the sockets of a part that was just killed. */
+    /** The kernel may still be closing the sockets of a process that was just killed. */
     private static final int TAKEN_LOOKS = 30;
 
     static final List<String> DIRECTORIES =
@@ -131,8 +131,8 @@ final class LocalCluster {
 
     /**
      * Makes the caches with which JVMs are fast from their start, unless this build has them. A
-     * cluster that is in use does not wait for this: programs may be waiting for the part that is
-     * to start.
+     * cluster that is in use does not wait for this: programs may be waiting for the process that
+     * is to start.
      */
     void train() throws IOException, InterruptedException {
         if (files().names("mount").stream().noneMatch(name -> Files.exists(pid(name + ".pid")))) {
@@ -240,7 +240,7 @@ final class LocalCluster {
 
     // ---- ports ----
 
-    /** Whether a part takes connections. */
+    /** Whether a process takes connections. */
     boolean isListening(String name) {
         String port = ConfigFiles.setting(paths.config(name), "port");
         return ConfigFiles.isTaken(address(name), Integer.parseInt(port));
@@ -252,7 +252,7 @@ final class LocalCluster {
         return port;
     }
 
-    /** The address of a part. A user may have changed it, so that other hosts reach the part. */
+    /** The address of a process. A user may have changed it, so that other hosts reach it. */
     String address(String name) {
         String all = System.getenv("KEELFS_HOST");
         String own = ConfigFiles.setting(paths.config(name), "host");
@@ -260,9 +260,9 @@ final class LocalCluster {
     }
 
     /**
-     * Gives a part that does not run other ports if another program uses its own.
+     * Gives a process that does not run other ports if another program uses its own.
      *
-     * @param isInUse whether a running part knows the port of the metadata server
+     * @param isInUse whether a running process knows the port of the metadata server
      */
     void renewPorts(String name, boolean isInUse) throws IOException, InterruptedException {
         for (String key : List.of("port", "metrics-port")) {
@@ -277,7 +277,7 @@ final class LocalCluster {
             if (known && isInUse) {
                 throw new CliException(
                         ExitCode.IN_USE,
-                        "port %s of metadata1 is taken by another program, and parts run that know it: scripts/down, then up again"
+                        "port %s of metadata1 is taken by another program, and running processes know it: scripts/down, then up again"
                                 .formatted(port));
             }
             int fresh = freePort();

@@ -15,8 +15,8 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * Parts of a local cluster as processes of their own, which go on when this process ends. Their ids
- * are in files. Thread-safe.
+ * The processes of a local cluster, which go on when this command ends. Their ids are in files.
+ * Thread-safe.
  */
 final class LocalProcesses {
     /** A longer log is put aside at the next start. */
@@ -37,7 +37,7 @@ final class LocalProcesses {
         this.environment = environment;
     }
 
-    /** Process id of a part, or 0 when it does not run. */
+    /** The id of a process, or 0 when it does not run. */
     long running(String name) {
         try {
             long pid = Long.parseLong(Files.readString(cluster.pid(name + ".pid")).strip());
@@ -57,7 +57,7 @@ final class LocalProcesses {
     }
 
     /**
-     * Starts a part.
+     * Starts a process.
      *
      * @param command of the command line, with its arguments
      */
@@ -94,11 +94,11 @@ final class LocalProcesses {
         return started.containsKey(name);
     }
 
-    /** Parts that this process started and that have ended. They are forgotten. */
+    /** Processes that this command started and that have ended. They are forgotten. */
     synchronized List<String> takeDead() throws IOException {
         List<String> dead =
                 started.entrySet().stream()
-                        .filter(part -> !part.getValue().isAlive())
+                        .filter(process -> !process.getValue().isAlive())
                         .map(Map.Entry::getKey)
                         .toList();
         for (String name : dead) {
@@ -113,9 +113,9 @@ final class LocalProcesses {
     }
 
     /**
-     * Asks parts to stop, and waits. Kills those that hang.
+     * Asks processes to stop, and waits. Kills those that hang.
      *
-     * @return the killed parts
+     * @return the killed processes
      */
     List<String> end(List<String> names, long seconds) throws IOException, InterruptedException {
         List<String> left = askToEnd(names, seconds);
@@ -127,9 +127,9 @@ final class LocalProcesses {
     }
 
     /**
-     * Asks parts to stop, and waits.
+     * Asks processes to stop, and waits.
      *
-     * @return the parts that still run after this time
+     * @return the processes that still run after this time
      */
     List<String> askToEnd(List<String> names, long seconds)
             throws IOException, InterruptedException {
@@ -169,7 +169,7 @@ final class LocalProcesses {
         }
     }
 
-    /** Ends all parts that this process started. */
+    /** Ends all processes that this command started. */
     synchronized void abandon() {
         abandoned = true;
         try {

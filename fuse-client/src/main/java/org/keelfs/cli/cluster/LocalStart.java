@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.StatusCommand;
@@ -17,29 +18,31 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.Table;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
-/** One start of a local cluster, or of its missing parts. */
+/** One start of a local cluster, or of its missing processes. */
 final class LocalStart {
-    /** Time for the parts to answer. Most of it is for stores that have to recover. */
+    /** Time for the processes to answer. Most of it is for stores that have to recover. */
     private static final long START_S = 120;
 
     static final long PROGRESS_S = 3;
 
     private final LocalCluster cluster;
-    private final LocalProcesses parts;
+    private final LocalProcesses processes;
     private final LocalCluster.Size size;
     private final Path password;
     private final long beganNs = System.nanoTime();
     private final List<String> failed = new ArrayList<>();
     private long toldS;
 
-    LocalStart(LocalCluster cluster, LocalProcesses parts, LocalCluster.Size size, Path password) {
+    LocalStart(
+            LocalCluster cluster, LocalProcesses processes, LocalCluster.Size size, Path password) {
         this.cluster = cluster;
-        this.parts = parts;
+        this.processes = processes;
         this.size = size;
         this.password = password;
     }
@@ -49,7 +52,7 @@ final class LocalStart {
         return failed;
     }
 
-    /** Starts the parts that do not run, and waits for them. */
+    /** Starts the processes that do not run, and waits for them. */
     void run() throws Exception {
         startServers();
         List<String> missing =
@@ -80,9 +83,13 @@ final class LocalStart {
         }
     }
 
-    /** Whether to start this part. One that is being stopped is missing as soon as it has ended. */
+    /**
+     * Whether to start this process. One that is being stopped is missing as soon as it has ended.
+     */
     private boolean isMissing(String name) {
-        return parts.running(name) == 0 && !parts.hasStarted(name) && !failed.contains(name);
+        return processes.running(name) == 0
+                && !processes.hasStarted(name)
+                && !failed.contains(name);
     }
 
     private void startServers() throws IOException, InterruptedException {
@@ -91,16 +98,16 @@ final class LocalStart {
             for (String kind : List.of("node", "mount")) {
                 inUse |=
                         cluster.files().names(kind).stream()
-                                .anyMatch(name -> parts.running(name) != 0);
+                                .anyMatch(name -> processes.running(name) != 0);
             }
             cluster.renewPorts("metadata1", inUse);
-            parts.start("metadata1", "metadata-server");
+            processes.start("metadata1", "metadata-server");
         }
         for (int i = 1; i <= size.nodes(); i++) {
             String name = "node" + i;
             if (isMissing(name)) {
                 cluster.renewPorts(name, false);
-                parts.start(name, "storage-node");
+                processes.start(name, "storage-node");
             }
         }
     }
@@ -130,12 +137,12 @@ final class LocalStart {
      */
     private long heard(StatusReply status) {
         long sinceMs = (System.nanoTime() - beganNs) / 1_000_000;
-        return StatusCommand.alive(status, parts.hasStarted() ? sinceMs : Long.MAX_VALUE);
+        return StatusCommand.alive(status, processes.hasStarted() ? sinceMs : Long.MAX_VALUE);
     }
 
-    /** Looks for parts that did not start or have ended, and prints the progress. */
+    /** Looks for processes that did not start or have ended, and prints the progress. */
     private void look(String what) throws IOException, InterruptedException {
-        for (String dead : parts.takeDead()) {
+        for (String dead : processes.takeDead()) {
             if (!dead.startsWith("node")) {
                 throw new CliException(ExitCode.FAILURE, dead + " did not start");
             }
@@ -158,7 +165,7 @@ final class LocalStart {
     /** The mount point in use, else the one that the number of mounts asks for. */
     private Path mountPoint(String name) throws IOException {
         Path used = cluster.pid(name + ".dir");
-        if (Files.exists(used) && parts.running(name) != 0) {
+        if (Files.exists(used) && processes.running(name) != 0) {
             return Path.of(Files.readString(used));
         }
         return cluster.directory()
@@ -167,7 +174,7 @@ final class LocalStart {
 
     private boolean isMounted(String name) {
         try {
-            return parts.running(name) != 0 && MountTable.typeAt(mountPoint(name)).isPresent();
+            return processes.running(name) != 0 && MountTable.typeAt(mountPoint(name)).isPresent();
         } catch (IOException _) {
             return false;
         }
@@ -187,35 +194,37 @@ final class LocalStart {
         Files.setPosixFilePermissions(point, PosixFilePermissions.fromString("rwxr-xr-x"));
         cluster.renewPorts(name, false);
         Files.writeString(file, point.toString());
-        parts.start(name, "mount", "main", point.toString());
+        processes.start(name, "mount", "main", point.toString());
     }
 
     // ---- end ----
 
     void show() throws IOException {
-        String line = "%-10s %-8s %-22s %s%n";
+
         System.out.println("Keelfs is up in " + cluster.directory());
-        System.out.printf(line, "PART", "PROCESS", "AT", "LOG");
+        var table = new Table().left("PROCESS", "PID", "LOCATION", "LOG");
         var servers = new ArrayList<>(List.of("metadata1"));
         servers.addAll(cluster.files().names("node"));
         for (String name : servers) {
             String port = ConfigFiles.setting(cluster.paths().config(name), "port");
             String at = Endpoints.of(cluster.address(name), String.valueOf(port));
-            System.out.printf(line, name, process(name), at, parts.log(name));
+            table.add(name, pid(name), at, processes.log(name));
         }
         for (int i = 1; i <= size.mounts(); i++) {
             String name = "mount" + i;
             Path at = mountPoint(name);
-            System.out.printf(line, name, process(name), at, parts.log(name));
+            table.add(name, pid(name), at, processes.log(name));
         }
-        System.out.printf("volume main, %d replicas; password: %s%n", size.replicas(), password);
+        table.print();
+        System.out.printf(
+                "volume main, %s; password: %s%n", Plural.of(size.replicas(), "replica"), password);
         System.out.printf(
                 "stop: scripts/down --dir %1$s    state: scripts/keelfs status --dir %1$s%n",
                 cluster.directory());
     }
 
-    private String process(String name) {
-        long pid = parts.running(name);
+    private String pid(String name) {
+        long pid = processes.running(name);
         return pid == 0 ? "-" : Long.toString(pid);
     }
 }

@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
             "Starts one metadata server, storage nodes and mounts as processes of their own, makes the volume"
                     + " \"main\", and mounts it at DIR/mnt (with several mounts: DIR/mnt1, DIR/mnt2, ...). What"
                     + " runs already is left alone.",
-            "Times and limits of all parts can be set by the environment, for example KEELFS_LEASE_TERM_MS=3000;"
+            "Times and limits of all processes can be set by the environment, for example KEELFS_LEASE_TERM_MS=3000;"
                     + " \"scripts/keelfs config describe metadata-server\" and the like document them."
         })
 public final class UpCommand implements Callable<Integer> {
@@ -58,7 +58,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--replicas",
             paramLabel = "R",
-            description = "Storage nodes that keep each chunk; default: 3, at most N.")
+            description = "Replicas of each chunk; default: 3, at most N.")
     @Nullable Integer replicasWanted;
 
     @Option(
@@ -122,14 +122,14 @@ public final class UpCommand implements Callable<Integer> {
                 password.equals(cluster.paths().password())
                         ? Map.of()
                         : Map.of("KEELFS_PASSWORD_FILE", password.toString());
-        var parts = new LocalProcesses(cluster, environment);
-        var abandon = new Thread(parts::abandon, "abandon");
+        var processes = new LocalProcesses(cluster, environment);
+        var abandon = new Thread(processes::abandon, "abandon");
         Runtime.getRuntime().addShutdownHook(abandon);
-        var start = new LocalStart(cluster, parts, size, password);
+        var start = new LocalStart(cluster, processes, size, password);
         try {
             start.run();
         } catch (Exception e) {
-            parts.abandon();
+            processes.abandon();
             throw e;
         }
         var _ = Runtime.getRuntime().removeShutdownHook(abandon);

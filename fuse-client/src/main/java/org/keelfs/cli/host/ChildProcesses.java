@@ -27,7 +27,7 @@ public final class ChildProcesses implements Services {
     /** Longer than a server needs to stop. */
     private static final long STOP_SECONDS = 30;
 
-    private record Child(ServerProcess part, Process process) {}
+    private record Child(ServerProcess server, Process process) {}
 
     private final Path logs;
     private final List<Child> children = new ArrayList<>();
@@ -42,26 +42,26 @@ public final class ChildProcesses implements Services {
     }
 
     @Override
-    public synchronized void start(ServerProcess part) throws IOException {
+    public synchronized void start(ServerProcess server) throws IOException {
         if (ending) {
             return;
         }
-        System.err.printf("starting %s (log: %s)%n", part.name(), logOf(part));
+        System.err.printf("starting %s (log: %s)%n", server.name(), logOf(server));
         Process process =
                 new ProcessBuilder(
                                 Launcher.SCRIPT,
-                                part.command(),
+                                server.command(),
                                 "--config",
-                                part.config().toString())
+                                server.config().toString())
                         .redirectInput(Path.of("/dev/null").toFile())
-                        .redirectOutput(ProcessBuilder.Redirect.appendTo(logOf(part).toFile()))
+                        .redirectOutput(ProcessBuilder.Redirect.appendTo(logOf(server).toFile()))
                         .redirectErrorStream(true)
                         .start();
-        children.add(new Child(part, process));
+        children.add(new Child(server, process));
     }
 
-    private Path logOf(ServerProcess part) {
-        return logs.resolve(part.name() + ".log");
+    private Path logOf(ServerProcess server) {
+        return logs.resolve(server.name() + ".log");
     }
 
     @Override
@@ -76,17 +76,17 @@ public final class ChildProcesses implements Services {
     private String end(Child child) {
         String last = "";
         try {
-            List<String> lines = Files.readAllLines(logOf(child.part));
+            List<String> lines = Files.readAllLines(logOf(child.server));
             last = lines.isEmpty() ? "" : ": " + lines.getLast();
         } catch (IOException _) {
             // The line below names the log.
         }
-        return child.part.name()
+        return child.server.name()
                 + " ended with exit code "
                 + child.process.exitValue()
                 + last
                 + " (log: "
-                + logOf(child.part)
+                + logOf(child.server)
                 + ")";
     }
 
@@ -99,7 +99,7 @@ public final class ChildProcesses implements Services {
                 System.err.println(end(dead));
                 if (!FINAL_CODES.contains(dead.process.exitValue())) {
                     TimeUnit.MILLISECONDS.sleep(RESTART_MS);
-                    start(dead.part);
+                    start(dead.server);
                 }
             }
         }
@@ -127,8 +127,8 @@ public final class ChildProcesses implements Services {
             left = List.copyOf(children);
         }
         // The last heartbeat of a storage node needs the metadata server.
-        stop(left.stream().filter(child -> !child.part.isMetadataServer()).toList());
-        stop(left.stream().filter(child -> child.part.isMetadataServer()).toList());
+        stop(left.stream().filter(child -> !child.server.isMetadataServer()).toList());
+        stop(left.stream().filter(child -> child.server.isMetadataServer()).toList());
     }
 
     private static void stop(List<Child> left) {

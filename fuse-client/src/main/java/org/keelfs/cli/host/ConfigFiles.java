@@ -37,7 +37,7 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * Configuration files of the parts on this host. A file that exists is never written anew, because
+ * Configuration files of the processes on this host. A file that exists is never written anew, because
  * an administrator may have changed it.
  *
  * @param paths where they are
@@ -65,18 +65,18 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /** All servers of this host. */
-    public List<ServerProcess> parts() throws IOException {
-        List<ServerProcess> parts = new ArrayList<>();
+    public List<ServerProcess> servers() throws IOException {
+        List<ServerProcess> servers = new ArrayList<>();
         for (String name : names("metadata")) {
-            parts.add(part(name, "metadata-server"));
+            servers.add(server(name, "metadata-server"));
         }
         for (String name : names("node")) {
-            parts.add(part(name, "storage-node"));
+            servers.add(server(name, "storage-node"));
         }
-        return parts;
+        return servers;
     }
 
-    private ServerProcess part(String name, String command) {
+    private ServerProcess server(String name, String command) {
         Path config = paths.config(name);
         String store = setting(config, "data-dir");
         if (store.isEmpty()) {
@@ -85,7 +85,7 @@ public record ConfigFiles(InstallPaths paths) {
         return new ServerProcess(name, command, config, Path.of(store));
     }
 
-    /** Names of the parts that have a configuration, in their order. */
+    /** Names of the processes that have a configuration, in their order. */
     public List<String> names(String kind) throws IOException {
         Pattern pattern = Pattern.compile("(" + kind + "([0-9]+))\\.yaml");
         return all().stream()
@@ -159,7 +159,7 @@ public record ConfigFiles(InstallPaths paths) {
     /** The storage node of a disk, or null. */
     public @Nullable ServerProcess nodeOn(Path disk) throws IOException {
         Path store = storeOn(disk);
-        return parts().stream().filter(p -> p.store().equals(store)).findFirst().orElse(null);
+        return servers().stream().filter(p -> p.store().equals(store)).findFirst().orElse(null);
     }
 
     /** The number of the next storage node of this host, from 1. */
@@ -295,11 +295,13 @@ public record ConfigFiles(InstallPaths paths) {
         return holder.commonName();
     }
 
-    /** The expired certificates of these parts, by file. A part without a file is left out. */
-    public Map<Path, X509Certificate> expired(List<String> parts) throws IOException {
+    /**
+     * The expired certificates of these processes, by file. A process without a file is left out.
+     */
+    public Map<Path, X509Certificate> expired(List<String> names) throws IOException {
         Map<Path, X509Certificate> expired = new LinkedHashMap<>();
-        for (String part : parts) {
-            Path file = Path.of(setting(paths.config(part), "cert"));
+        for (String name : names) {
+            Path file = Path.of(setting(paths.config(name), "cert"));
             if (Files.isRegularFile(file)) {
                 X509Certificate certificate = TlsIdentity.readCertificate(file);
                 if (certificate.getNotAfter().toInstant().isBefore(Instant.now())) {
@@ -334,10 +336,10 @@ public record ConfigFiles(InstallPaths paths) {
     }
 
     /** Writes a configuration, unless it exists. */
-    public void write(String name, String part, String... lines) throws IOException {
+    public void write(String name, String kind, String... lines) throws IOException {
         Path file = paths.config(name);
         if (!Files.exists(file)) {
-            String head = "# All settings: keelfs config describe " + part + "\n";
+            String head = "# All settings: keelfs config describe " + kind + "\n";
             String text = head + String.join("\n", lines) + "\n";
             AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), "rw-r--r--");
         }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param nodePki certificates and keys of storage nodes, which may not read the others
  * @param secret passwords of volumes
  * @param data stores, and the identities of mounts
- * @param log of parts that run without systemd
+ * @param log of processes that run without systemd
  */
 public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path data, Path log) {
     private static final Path ETC = Path.of("/etc/keelfs");
@@ -22,7 +22,7 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
     private static final boolean INSTALLED = Boolean.getBoolean("keelfs.installed");
 
     /**
-     * @param dir the directory that has everything; null: the places of the package, or {@code run}
+     * @param dir the directory that has everything; null: the paths of the package, or {@code run}
      *     in a checkout
      */
     public static InstallPaths of(@Nullable Path dir) {
@@ -45,7 +45,7 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
                 all.resolve("log"));
     }
 
-    /** Configuration file of a part, for example {@code node1}. */
+    /** Configuration file of a process, for example {@code node1}. */
     public Path config(String name) {
         return conf.resolve(name + ".yaml");
     }

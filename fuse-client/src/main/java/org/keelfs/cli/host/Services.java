@@ -10,7 +10,7 @@ import org.keelfs.cli.output.ExitCode;
 /** Keeps the servers of this host running. */
 public interface Services extends AutoCloseable {
     /** Starts a server, unless it runs. */
-    void start(ServerProcess part) throws IOException, InterruptedException;
+    void start(ServerProcess server) throws IOException, InterruptedException;
 
     /** Throws when a server has ended that should run. */
     void check();
@@ -45,9 +45,9 @@ public interface Services extends AutoCloseable {
     }
 
     /** Starts all of them. */
-    default void start(List<ServerProcess> parts) throws IOException, InterruptedException {
-        for (ServerProcess part : parts) {
-            start(part);
+    default void start(List<ServerProcess> servers) throws IOException, InterruptedException {
+        for (ServerProcess server : servers) {
+            start(server);
         }
     }
 }

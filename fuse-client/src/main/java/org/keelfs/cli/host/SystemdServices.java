@@ -22,7 +22,7 @@ public final class SystemdServices implements Services {
 
     private final InstallPaths paths;
 
-    /** Units that this process has started, by part. */
+    /** Units that this process has started, by server. */
     private final Map<ServerProcess, String> started = new LinkedHashMap<>();
 
     SystemdServices(InstallPaths paths) {
@@ -30,23 +30,23 @@ public final class SystemdServices implements Services {
     }
 
     @Override
-    public void start(ServerProcess part) throws IOException, InterruptedException {
-        String unit = unitOf(part);
-        Files.createDirectories(part.store());
-        String user = part.isMetadataServer() ? SERVER_USER : NODE_USER;
-        Path home = part.isMetadataServer() ? paths.data() : paths.nodePki();
-        command("chown", "--recursive", user, home.toString(), part.store().toString());
-        if (!part.store().startsWith(home)) {
-            allow(unit, part.store());
+    public void start(ServerProcess server) throws IOException, InterruptedException {
+        String unit = unitOf(server);
+        Files.createDirectories(server.store());
+        String user = server.isMetadataServer() ? SERVER_USER : NODE_USER;
+        Path home = server.isMetadataServer() ? paths.data() : paths.nodePki();
+        command("chown", "--recursive", user, home.toString(), server.store().toString());
+        if (!server.store().startsWith(home)) {
+            allow(unit, server.store());
         }
         command("systemctl", "enable", "--now", unit);
-        started.put(part, unit);
+        started.put(server, unit);
     }
 
-    private static String unitOf(ServerProcess part) {
-        return part.isMetadataServer()
+    private static String unitOf(ServerProcess server) {
+        return server.isMetadataServer()
                 ? "keelfs-metadata.service"
-                : "keelfs-node@" + part.name().replace("node", "") + ".service";
+                : "keelfs-node@" + server.name().replace("node", "") + ".service";
     }
 
     /** Lets a unit write to its disk only, and start only when the disk is mounted. */

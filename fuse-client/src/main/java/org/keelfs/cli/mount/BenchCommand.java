@@ -21,8 +21,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "bench",
         description = {
-            "Measures a directory, mounted or not, with one thread: big and small reads and writes,"
-                    + " creating and looking at small files.",
+            "Measures a directory, mounted or not, with one thread: sequential throughput, random I/O"
+                    + " and metadata operations.",
             "scripts/bench measures more, with several threads."
         })
 public final class BenchCommand implements Callable<Integer> {
@@ -112,7 +112,7 @@ public final class BenchCommand implements Callable<Integer> {
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE)) {
             measure(
-                    "write 1 MiB blocks, fsync at the end",
+                    "sequential write 1 MiB, one fsync",
                     sizeMib,
                     MIB,
                     i -> {
@@ -122,17 +122,17 @@ public final class BenchCommand implements Callable<Integer> {
                         }
                     });
             measure(
-                    "read 1 MiB blocks",
+                    "sequential read 1 MiB",
                     sizeMib,
                     MIB,
                     i -> file.read(block.clear(), (long) i * MIB));
             measure(
-                    "read 4 KiB at random",
+                    "random read 4 KiB",
                     operations,
                     PAGE,
                     _ -> file.read(page.clear(), random.nextLong(pages) * PAGE));
             measure(
-                    "write 4 KiB at random, fsync each",
+                    "random write 4 KiB, fsync each",
                     operations,
                     PAGE,
                     _ -> {
@@ -145,9 +145,9 @@ public final class BenchCommand implements Callable<Integer> {
     private void smallFiles(Path work) throws IOException {
         byte[] content = new byte[PAGE];
         measure("create 4 KiB files", files, 0, i -> Files.write(work.resolve("f" + i), content));
-        measure("stat them", files, 0, i -> Files.size(work.resolve("f" + i)));
-        measure("read them", files, 0, i -> Files.readAllBytes(work.resolve("f" + i)));
-        measure("remove them", files, 0, i -> Files.delete(work.resolve("f" + i)));
+        measure("stat 4 KiB files", files, 0, i -> Files.size(work.resolve("f" + i)));
+        measure("read 4 KiB files", files, 0, i -> Files.readAllBytes(work.resolve("f" + i)));
+        measure("unlink 4 KiB files", files, 0, i -> Files.delete(work.resolve("f" + i)));
     }
 
     private void measure(String what, int count, int bytesEach, Work work) throws IOException {
@@ -161,11 +161,11 @@ public final class BenchCommand implements Callable<Integer> {
             }
         }
         double seconds = Math.max(System.nanoTime() - startNs, 1) / 1e9;
-        String bandwidth =
+        String throughput =
                 bytesEach == 0
                         ? ""
                         : String.format("%10.1f MB/s", (double) count * bytesEach / seconds / 1e6);
-        System.out.printf("%-38s %10.0f /s %s%n", what, count / seconds, bandwidth);
+        System.out.printf("%-38s %10.0f ops/s%s%n", what, count / seconds, throughput);
     }
 
     private void remove(Path work) throws IOException {

@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import picocli.CommandLine.Command;
@@ -44,13 +45,19 @@ public final class LsCommand implements Callable<Integer> {
                 JsonOutput.print(session.files().list(path).stream().map(LsCommand::row).toList());
                 return ExitCode.OK;
             }
+            var table =
+                    new Table()
+                            .left("MODE")
+                            .right("LINKS", "UID", "GID", "SIZE")
+                            .left("TIME", "NAME");
             for (VolumeFiles.Listed each : session.files().list(path)) {
-                System.out.println(
-                        Printable.of(
-                                withAttributes
-                                        ? line(each.name(), each.attributes())
-                                        : each.name()));
+                if (withAttributes) {
+                    add(table, each.name(), each.attributes());
+                } else {
+                    System.out.println(Printable.of(each.name()));
+                }
             }
+            table.rows().forEach(System.out::println);
         }
         return ExitCode.OK;
     }
@@ -65,13 +72,11 @@ public final class LsCommand implements Callable<Integer> {
                 Instant.EPOCH.plusNanos(attributes.mtimeNs()).toString());
     }
 
-    private static String line(String name, Attributes attributes) {
+    private static void add(Table table, String name, Attributes attributes) {
         Instant modified =
                 Instant.EPOCH.plusNanos(attributes.mtimeNs()).truncatedTo(ChronoUnit.SECONDS);
-        return String.format(
-                "%s%04o %3d %6s %6s %12d %s %s",
-                letter(attributes.type()),
-                attributes.mode(),
+        table.add(
+                "%s%04o".formatted(letter(attributes.type()), attributes.mode()),
                 attributes.linkCount(),
                 Integer.toUnsignedString(attributes.uid()),
                 Integer.toUnsignedString(attributes.gid()),

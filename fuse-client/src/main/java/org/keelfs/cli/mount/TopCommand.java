@@ -17,6 +17,7 @@ import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.MountInspector.ProcessActivity;
 import org.keelfs.client.activity.MountInspector.Wait;
@@ -33,9 +34,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "top",
         description = {
-            "Shows who uses the file system most, and what they wait for.",
+            "Shows throughput, operations per second, p99 latency and blocked operations.",
             "Without DIR all mounts of the cluster; with DIR the processes on that mount.",
-            "On a terminal the list is renewed until Ctrl-C."
+            "On a terminal the list is refreshed until Ctrl-C."
         })
 public final class TopCommand implements Callable<Integer> {
     private static final String CLEAR_SCREEN = "\033[H\033[2J";
@@ -103,51 +104,45 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     private static List<String> mounts(StatusReply status) {
-        var lines = new ArrayList<String>();
-        lines.add(
-                "%-32s %-10s %10s %10s %9s %9s %9s %9s %9s"
-                        .formatted(
-                                "MOUNT",
-                                "VOLUME",
-                                "READ/s",
-                                "WRITTEN/s",
-                                "OPS/s",
-                                "READ",
-                                "WRITE",
-                                "FSYNC",
-                                "NAMES"));
-        for (ClusterReport.MountSummary mount : ClusterReport.mounts(status)) {
+        List<ClusterReport.MountSummary> mounts = ClusterReport.mounts(status);
+        var table =
+                new Table()
+                        .left("MOUNT", "VOLUME")
+                        .right("READ/s", "WRITE/s", "OPS/s")
+                        .right("P99 READ", "P99 WRITE", "P99 FSYNC", "P99 METADATA");
+        for (ClusterReport.MountSummary mount : mounts) {
             Map<String, Operations> operations = mount.operations();
-            lines.add(
-                    "%-32s %-10s %10s %10s %9.0f %9s %9s %9s %9s"
-                            .formatted(
-                                    mount.mount(),
-                                    mount.volume(),
-                                    bytes(operations.get("read")),
-                                    bytes(operations.get("write")),
-                                    operations.values().stream()
-                                            .mapToDouble(Operations::perSecond)
-                                            .sum(),
-                                    time(operations.get("read")),
-                                    time(operations.get("write")),
-                                    time(operations.get("sync")),
-                                    time(operations.get("names"))));
-            for (ClusterReport.Waiting wait : mount.waits()) {
+            table.add(
+                    mount.mount(),
+                    mount.volume(),
+                    throughput(operations.get("read")),
+                    throughput(operations.get("write")),
+                    Math.round(
+                            operations.values().stream().mapToDouble(Operations::perSecond).sum()),
+                    latency(operations.get("read")),
+                    latency(operations.get("write")),
+                    latency(operations.get("fsync")),
+                    latency(operations.get("metadata")));
+        }
+        var lines = new ArrayList<>(List.of(table.header()));
+        List<String> rows = table.rows();
+        for (int i = 0; i < mounts.size(); i++) {
+            lines.add(rows.get(i));
+            for (ClusterReport.Waiting wait : mounts.get(i).waits()) {
                 lines.add(
                         "    %s waits %.0f s for %s"
                                 .formatted(wait.operation(), wait.seconds(), wait.waitsFor()));
             }
         }
-        lines.add("Times: 99 of 100 operations were faster.");
         return lines;
     }
 
     /** A mount has no operations before its first report. */
-    private static String bytes(@Nullable Operations operations) {
+    private static String throughput(@Nullable Operations operations) {
         return Units.bytes(operations == null ? 0 : operations.bytesPerSecond());
     }
 
-    private static String time(@Nullable Operations operations) {
+    private static String latency(@Nullable Operations operations) {
         double ms = operations == null ? 0 : operations.p99Ms();
         return ms == 0 ? "-" : (ms < 10 ? "%.1f ms" : "%.0f ms").formatted(ms);
     }
@@ -225,20 +220,17 @@ public final class TopCommand implements Callable<Integer> {
     }
 
     private static List<String> processes(List<ProcessRate> rates) {
-        var lines = new ArrayList<String>();
-        lines.add(
-                "%8s %-16s %9s %12s %12s"
-                        .formatted("PID", "PROGRAM", "OPS/s", "READ/s", "WRITTEN/s"));
+        var table = new Table().right("PID").left("PROGRAM").right("OPS/s", "READ/s", "WRITE/s");
         for (ProcessRate rate : rates) {
-            lines.add(
-                    "%8d %-16s %9d %12s %12s"
-                            .formatted(
-                                    rate.pid,
-                                    rate.program,
-                                    rate.operationsPerSecond,
-                                    Units.bytes(rate.readBytesPerSecond),
-                                    Units.bytes(rate.writtenBytesPerSecond)));
+            table.add(
+                    rate.pid,
+                    rate.program,
+                    rate.operationsPerSecond,
+                    Units.bytes(rate.readBytesPerSecond),
+                    Units.bytes(rate.writtenBytesPerSecond));
         }
+        var lines = new ArrayList<>(List.of(table.header()));
+        lines.addAll(table.rows());
         return lines;
     }
 }

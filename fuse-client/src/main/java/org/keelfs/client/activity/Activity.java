@@ -20,9 +20,9 @@ public final class Activity {
         READ,
         WRITE,
         /** fsync(2) and fdatasync(2). */
-        SYNC,
-        /** Everything about names and attributes. */
-        NAMES
+        FSYNC,
+        /** Metadata operations: lookup, create, rename, stat and the like. */
+        METADATA
     }
 
     /** Threads to remember, about 300 bytes each. */
@@ -57,8 +57,8 @@ public final class Activity {
                 Map.of(
                         Kind.READ, new LatencyHistogram(),
                         Kind.WRITE, new LatencyHistogram(),
-                        Kind.SYNC, new LatencyHistogram(),
-                        Kind.NAMES, new LatencyHistogram());
+                        Kind.FSYNC, new LatencyHistogram(),
+                        Kind.METADATA, new LatencyHistogram());
     }
 
     /**
@@ -108,7 +108,7 @@ public final class Activity {
         return switch (kind) {
             case READ -> readBytes.sum();
             case WRITE -> writtenBytes.sum();
-            case SYNC, NAMES -> 0;
+            case FSYNC, METADATA -> 0;
         };
     }
 

@@ -6,6 +6,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 
 /**
  * Hands out frames. When none is free, it takes those of clean sectors that were not used lately.
@@ -65,7 +66,7 @@ final class CleanCache {
                 return list;
             }
             if (System.nanoTime() - deadlineNs >= 0) {
-                throw new FsException(Errno.EIO, "no room for " + count + " sectors");
+                throw new FsException(Errno.EIO, "no room for " + Plural.of(count, "sector"));
             }
             if (Thread.currentThread().isInterrupted()) {
                 throw new FsException(Errno.EINTR, "interrupted while waiting for memory");

@@ -144,7 +144,7 @@ public final class DirectoryDelegation {
             if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
                 throw e; // The time of this call is over.
             }
-            LOG.debug("{} is not taken over: {}", directory, e.getMessage());
+            LOG.debug("{}: no directory delegation: {}", directory, e.getMessage());
             return false;
         } finally {
             leases.expectUse(directory, NEXT_CHANGE_NS);

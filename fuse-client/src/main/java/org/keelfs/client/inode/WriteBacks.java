@@ -8,6 +8,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.AwaitedUse;
@@ -181,7 +182,10 @@ public final class WriteBacks {
                 finish(sent.get(i), values.get(i), outcomes.get(i).errno());
             }
         } catch (FsException e) {
-            LOG.warn("Sizes of {} files could not be sent yet: {}", sent.size(), e.getMessage());
+            LOG.warn(
+                    "{} could not be sent yet: {}",
+                    Plural.of(sent.size(), "file size"),
+                    e.getMessage());
             for (int i = 0; i < sent.size(); i++) {
                 putBack(sent.get(i), values.get(i));
             }

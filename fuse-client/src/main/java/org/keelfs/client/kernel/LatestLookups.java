@@ -19,24 +19,24 @@ import org.keelfs.model.InodeId;
  * that its lookup has found, even if another mount has replaced the file meanwhile.
  */
 public final class LatestLookups {
-    /** Threads with the same remainder share a place. At worst a call is repeated. */
-    private static final int PLACES = 1 << 12;
+    /** Threads with the same remainder share a slot. At worst a call is repeated. */
+    private static final int SLOTS = 1 << 12;
 
     /** For each thread the inode, or its complement when the thread has also read attributes. */
-    private final AtomicLongArray found = new AtomicLongArray(PLACES);
+    private final AtomicLongArray found = new AtomicLongArray(SLOTS);
 
     public void onFound(Call call, InodeId inode) {
-        found.set(place(call), inode.value());
+        found.set(slot(call), inode.value());
     }
 
     /** Whether the caller's last lookup has found this inode. */
     boolean isLatest(Call call, InodeId inode) {
-        long last = found.get(place(call));
+        long last = found.get(slot(call));
         return last == inode.value() || last == ~inode.value();
     }
 
-    private static int place(Call call) {
-        return call.pid() & (PLACES - 1);
+    private static int slot(Call call) {
+        return call.pid() & (SLOTS - 1);
     }
 
     /**
@@ -48,13 +48,13 @@ public final class LatestLookups {
      */
     public void onAttributes(Call call, InodeId inode, boolean unnamed) {
         long value = inode.value();
-        boolean justFound = found.compareAndSet(place(call), value, ~value);
+        boolean justFound = found.compareAndSet(slot(call), value, ~value);
         check(call, inode, unnamed && !justFound);
     }
 
     /** The caller opens the file. Parameters and errors as for {@link #onAttributes}. */
     public void onOpen(Call call, InodeId inode, boolean unnamed) {
-        long last = found.getAndSet(place(call), 0);
+        long last = found.getAndSet(slot(call), 0);
         check(call, inode, unnamed && last != inode.value() && last != ~inode.value());
     }
 

@@ -11,6 +11,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
@@ -233,7 +234,9 @@ public final class LeaseReturns {
         try {
             for (int i = 0; i < count; i++) {
                 if (!done.tryAcquire(LAST_ANSWER_S, TimeUnit.SECONDS)) {
-                    LOG.warn("The server is silent: {} leases end with the session", count - i);
+                    LOG.warn(
+                            "The server is silent: {} with the session",
+                            Plural.of(count - i, "lease ends", "leases end"));
                     leaving.clear();
                     return;
                 }

@@ -10,6 +10,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
@@ -73,8 +74,10 @@ final class Answers {
         if (reply.getResultsCount() != count) {
             throw new FsException(
                     Errno.EIO,
-                    "the metadata server answered %d commands with %d results"
-                            .formatted(count, reply.getResultsCount()));
+                    "the metadata server answered %s with %s"
+                            .formatted(
+                                    Plural.of(count, "command"),
+                                    Plural.of(reply.getResultsCount(), "result")));
         }
     }
 

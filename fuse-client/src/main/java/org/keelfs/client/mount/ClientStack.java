@@ -21,6 +21,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
@@ -470,7 +471,8 @@ public final class ClientStack implements AutoCloseable {
             int dirty = vfs.finalFlush().unsaved().size();
             still = dirty == last && !transport.progress().isUnderWay() ? still + 1 : 0;
             last = dirty;
-            LOG.info("Unmounting: {} files are still to be written", dirty);
+            LOG.info(
+                    "Unmounting: {} still to be written", Plural.of(dirty, "file is", "files are"));
         }
         return vfs.finalFlush().unsaved().stream().map(vfs.finalFlush()::describe).toList();
     }

@@ -59,7 +59,7 @@ public final class CommandSender implements Runnable {
             try {
                 deliver(next);
             } catch (RuntimeException e) {
-                LOG.error("Changes of the namespace cannot be sent", e);
+                LOG.error("Metadata operations cannot be sent", e);
             }
         }
     }

@@ -329,7 +329,7 @@ final class NamespaceView implements NamespaceTables {
     }
 
     @Override
-    public void putMapEntry(InodeId inode, ChunkMapEntry place) {
+    public void putMapEntry(InodeId inode, ChunkMapEntry entry) {
         throw NotKnown.INSTANCE;
     }
 

@@ -17,6 +17,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
@@ -487,7 +488,9 @@ public final class NamespaceWriter {
         if (lost.isEmpty()) {
             return List.of();
         }
-        LOG.error("{} changes of the namespace are lost with the session", lost.size());
+        LOG.error(
+                "{} lost with the session",
+                Plural.of(lost.size(), "metadata operation is", "metadata operations are"));
         Set<InodeId> inodes = new LinkedHashSet<>();
         lost.forEach(item -> inodes.addAll(item.touched()));
         return List.copyOf(inodes);

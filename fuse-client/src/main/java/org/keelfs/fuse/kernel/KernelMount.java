@@ -12,6 +12,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Errno;
+import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
 import org.keelfs.client.api.FileSystem;
@@ -88,12 +89,12 @@ public final class KernelMount extends MountLife {
             Negotiation negotiation = negotiate(device);
             notifier.connect(device);
             LOG.info(
-                    "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {} readers",
+                    "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
                     dir(),
                     negotiation.minor(),
                     negotiation.kernelMinor(),
                     Long.toHexString(negotiation.flags()),
-                    options.readersOrDefault());
+                    Plural.of(options.readersOrDefault(), "reader"));
             var dispatch = new Dispatch(fileSystem, notifier, inspector, negotiation);
             startReaders(device, new Serving(dispatch, requests, activity, waiters, options));
         } catch (RuntimeException e) {
@@ -167,7 +168,10 @@ public final class KernelMount extends MountLife {
         if (idle && requests.size() == 0) {
             devices.forEach(Device::close);
         } else {
-            LOG.warn("{} requests of the ended mount on {} still wait", requests.size(), dir());
+            LOG.warn(
+                    "The ended mount on {} still has {}",
+                    dir(),
+                    Plural.of(requests.size(), "waiting request"));
         }
         onEnd();
     }

@@ -123,7 +123,7 @@ final class Serving {
         return switch (opcode) {
             case Opcode.READ -> Activity.Kind.READ;
             case Opcode.WRITE -> Activity.Kind.WRITE;
-            case Opcode.FSYNC, Opcode.FSYNCDIR -> Activity.Kind.SYNC;
+            case Opcode.FSYNC, Opcode.FSYNCDIR -> Activity.Kind.FSYNC;
             case Opcode.LOOKUP,
                     Opcode.GETATTR,
                     Opcode.STATX,
@@ -147,7 +147,7 @@ final class Serving {
                     Opcode.SETXATTR,
                     Opcode.LISTXATTR,
                     Opcode.REMOVEXATTR ->
-                    Activity.Kind.NAMES;
+                    Activity.Kind.METADATA;
             default -> null;
         };
     }

@@ -31,7 +31,7 @@ final class ConfigFilesTest {
 
     private Path storeOf(String yaml) throws IOException {
         Files.writeString(node, yaml);
-        return files.parts().getFirst().store();
+        return files.servers().getFirst().store();
     }
 
     @Test

@@ -553,7 +553,7 @@ final class CommandLineTest {
     @Test
     void aNodeThatHasJustEndedIsNotHealthy() {
         cluster.shell("echo there > chunk; sync chunk", SHELL).orThrow();
-        awaitStatus("(?s)healthy: all [1-9].*");
+        awaitStatus("(?s)healthy: (1 chunk has|all [1-9]).*");
         cluster.kill9("node1");
         String status = cluster.admin("status").output();
         assertTrue(status.matches("(?s)(?!healthy).*node1 .* silent .*"), status);

@@ -66,7 +66,7 @@ final class RoundTripsTest {
     }
 
     private double syncedWrites() {
-        return sum("keelfs_store_sync_seconds_count", "node1", "node2", "node3");
+        return sum("keelfs_store_fsync_seconds_count", "node1", "node2", "node3");
     }
 
     /**

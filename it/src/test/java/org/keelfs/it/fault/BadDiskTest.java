@@ -61,7 +61,7 @@ final class BadDiskTest {
                     () -> {
                         double damaged = metric(node, "keelfs_store_damaged_sectors_total");
                         double repaired = metric(node, "keelfs_store_repaired_sectors_total");
-                        double scrubbed = metric(node, "keelfs_store_scrubbed_time");
+                        double scrubbed = metric(node, "keelfs_store_last_scrub_timestamp_seconds");
                         return scrubbed > 0 && damaged > FLIPPED_MIN && repaired == damaged;
                     });
         }

@@ -132,6 +132,8 @@ final class DashboardTest {
             browser.await("#mounts tbody tr:first-child td:nth-child(1)", mount);
             browser.await("#mounts tbody tr:first-child td:nth-child(4)", "MiB/s");
             browser.await("#write", "MiB/s");
+            // The tile stays idle if the page and the server name the kind differently.
+            browser.await("#metadata-latency", "p99");
         }
     }
 
@@ -205,7 +207,7 @@ final class DashboardTest {
         try {
             // The page is drawn anew in other colors.
             browser.await("#nodes", "node" + NODES);
-            browser.await("#bytes", "read");
+            browser.await("#throughput", "read");
             // The diagrams get their size a moment after the page.
             Cluster.await(
                     SHELL,

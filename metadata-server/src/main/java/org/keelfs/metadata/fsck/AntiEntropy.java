@@ -10,6 +10,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -96,7 +97,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                         parts.executor())
                 .join();
         if (repaired + left > 0) {
-            LOG.info("{}: {} chunks repaired, {} left", what, repaired, left);
+            LOG.info("{}: {} repaired, {} left", what, Plural.of(repaired, "chunk"), left);
         }
         unrepaired.clear();
         repaired = 0;

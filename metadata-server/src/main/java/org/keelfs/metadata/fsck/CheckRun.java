@@ -10,6 +10,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.heal.LostRanges.LostPart;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -87,7 +88,7 @@ final class CheckRun implements Runnable {
                             long rows =
                                     tables.counter(Counter.LIVE_INODES)
                                             + tables.counter(Counter.LIVE_CHUNKS);
-                            report.begin("names and chunk rows", 2 * rows);
+                            report.begin("metadata", 2 * rows);
                             new TableCheck(tables, parts.clock(), report, found::add).run();
                             return found;
                         });
@@ -229,7 +230,9 @@ final class CheckRun implements Runnable {
             more -= run.count();
         }
         String detail =
-                ranges + (more > 0 ? " and " + more + " more sectors" : "") + " have no good copy";
+                ranges
+                        + (more > 0 ? " and " + Plural.of(more, "more sector") : "")
+                        + " have no good copy";
         return new Finding(Finding.Kind.LOST_BYTES, row.inode(), row.id(), detail, null);
     }
 

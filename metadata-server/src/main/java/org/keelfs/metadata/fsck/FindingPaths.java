@@ -43,7 +43,7 @@ final class FindingPaths {
         Set<InodeId> wanted = new HashSet<>();
         for (Finding finding : findings) {
             ChunkId chunk = finding.chunk();
-            if (chunk != null && !isInItsPlaceAlone(chunk)) {
+            if (chunk != null && !isOnlyAtItsPosition(chunk)) {
                 files.put(chunk, new TreeSet<>());
             }
             if (finding.inode() != null) {
@@ -59,7 +59,7 @@ final class FindingPaths {
         }
     }
 
-    private boolean isInItsPlaceAlone(ChunkId chunk) {
+    private boolean isOnlyAtItsPosition(ChunkId chunk) {
         ChunkRow row = tables.chunk(chunk);
         return row != null
                 && !row.isFrozen()
@@ -72,17 +72,17 @@ final class FindingPaths {
 
     private void searchChunks(InodeRow file) {
         long next = 0;
-        List<ChunkMapEntry> places;
+        List<ChunkMapEntry> entries;
         do {
-            places = tables.chunkMapFrom(file.id(), next, TableCheck.PAGE);
-            for (ChunkMapEntry place : places) {
-                Set<InodeId> found = files.get(place.chunk());
+            entries = tables.chunkMapFrom(file.id(), next, TableCheck.PAGE);
+            for (ChunkMapEntry entry : entries) {
+                Set<InodeId> found = files.get(entry.chunk());
                 if (found != null) {
                     found.add(file.id());
                 }
-                next = place.index() + 1;
+                next = entry.index() + 1;
             }
-        } while (places.size() == TableCheck.PAGE);
+        } while (entries.size() == TableCheck.PAGE);
     }
 
     private void searchNames(InodeRow directory, Set<InodeId> wanted) {

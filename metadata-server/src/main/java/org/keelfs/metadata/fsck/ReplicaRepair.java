@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.fsck.Replica.State;
 import org.keelfs.metadata.heal.Reseal;
@@ -62,8 +63,12 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
             List<Candidate> staying = members.stream().filter(c -> to.contains(c.node())).toList();
             Candidate next = Placement.another(candidates, staying, verdict.row().id().value());
             if (next == null) {
-                String needs = "%d more storage nodes with free space are needed";
-                throw new FsException(Errno.ENOSPC, needs.formatted(size - to.size()));
+                String nodes =
+                        Plural.of(
+                                size - to.size(),
+                                "more storage node with free space is",
+                                "more storage nodes with free space are");
+                throw new FsException(Errno.ENOSPC, nodes + " needed");
             }
             to.add(next.node());
             whole.add(next.node());

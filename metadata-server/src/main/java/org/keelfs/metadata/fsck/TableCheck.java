@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
@@ -270,7 +271,11 @@ final class TableCheck {
                         new RowRepair.Adopt(row.id(), row.attributes().version(), clock.wallNs()));
             }
         } else if (row.isDirectory() && found > 1) {
-            report(Kind.LINK_COUNT, row.id(), "the directory has %d names".formatted(found), null);
+            report(
+                    Kind.LINK_COUNT,
+                    row.id(),
+                    "the directory has " + Plural.of(found, "name"),
+                    null);
         } else if (!row.isDirectory() && found != links) {
             report(row, Kind.LINK_COUNT, counted(links, found), found);
         }
@@ -279,26 +284,30 @@ final class TableCheck {
     private void checkReferences(ChunkRow row) {
         int found = references.of(row.id().value());
         if (found != row.references() && !EarlyChunks.contains(tables, row)) {
-            String detail = "%s has %d references and should have %d";
+            String detail = "%s has %s and should have %d";
             out.accept(
                     new Finding(
                             found == 0 ? Kind.UNUSED_CHUNK : Kind.REFERENCES,
                             row.inode(),
                             row.id(),
-                            detail.formatted(row.id(), row.references(), found),
+                            detail.formatted(
+                                    row.id(), Plural.of(row.references(), "reference"), found),
                             found == 0
                                     ? null
                                     : new RowRepair.References(row.id(), row.references(), found)));
         }
         int unfinished = copies.of(row.id().value());
         if (unfinished != row.copies()) {
-            String detail = "%s counts %d unfinished copies and should count %d";
+            String detail = "%s counts %s and should count %d";
             out.accept(
                     new Finding(
                             Kind.REFERENCES,
                             row.inode(),
                             row.id(),
-                            detail.formatted(row.id(), row.copies(), unfinished),
+                            detail.formatted(
+                                    row.id(),
+                                    Plural.of(row.copies(), "unfinished copy", "unfinished copies"),
+                                    unfinished),
                             new RowRepair.CopyCount(
                                     row.id(), row.references(), row.copies(), unfinished)));
         }

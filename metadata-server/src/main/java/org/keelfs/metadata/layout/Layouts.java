@@ -126,7 +126,7 @@ public final class Layouts {
             nodes.notePlaced(chosen);
             return chosen;
         } catch (FsException e) {
-            limited.say("position", "Cannot position a chunk: " + e.getMessage());
+            limited.say("position", "Cannot place a chunk: " + e.getMessage());
             throw e;
         }
     }

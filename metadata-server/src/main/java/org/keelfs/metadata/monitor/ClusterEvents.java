@@ -79,11 +79,11 @@ final class ClusterEvents {
             MountStatus earlier = known.remove(mount.getSession());
             // A mount has a name from its first report on.
             if (!mount.getHost().isEmpty() && (earlier == null || earlier.getHost().isEmpty())) {
-                add(ClusterReport.place(mount) + " is mounted");
+                add(ClusterReport.location(mount) + " is mounted");
             }
         }
         known.values().stream()
                 .filter(gone -> !gone.getHost().isEmpty())
-                .forEach(gone -> add(ClusterReport.place(gone) + " has ended"));
+                .forEach(gone -> add(ClusterReport.location(gone) + " has ended"));
     }
 }

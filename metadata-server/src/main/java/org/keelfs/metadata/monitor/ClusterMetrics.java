@@ -30,7 +30,7 @@ public record ClusterMetrics(Monitor monitor) {
                 Metric.CLUSTER_PROBLEMS,
                 () -> new ClusterHealth(monitor.status()).concerns().size());
         meters.gauge(Metric.CLUSTER_HEALING, () -> monitor.status().getHealingChunks());
-        meters.gauges(Metric.CLUSTER_CHUNKS_SHORT, this::shortChunks);
+        meters.gauges(Metric.CLUSTER_UNDER_REPLICATED, this::shortChunks);
         meters.gauges(
                 Metric.CLUSTER_SPACE,
                 Meters.of(
@@ -40,15 +40,15 @@ public record ClusterMetrics(Monitor monitor) {
                                 "free",
                                 () -> monitor.status().getFreeBytes())));
         meters.gauges(Metric.NODE_UP, () -> nodes(node -> node.getAlive() ? 1 : 0));
-        meters.gauges(Metric.NODE_TRAFFIC, () -> nodes(NodeStatus::getBytesPerSecond));
-        meters.gauges(Metric.NODE_SYNC_P99, () -> nodes(node -> node.getSyncP99Us() / 1e6));
+        meters.gauges(Metric.NODE_THROUGHPUT, () -> nodes(NodeStatus::getBytesPerSecond));
+        meters.gauges(Metric.NODE_FSYNC_P99, () -> nodes(node -> node.getSyncP99Us() / 1e6));
         meters.gauges(Metric.NODE_DISK_ERRORS, () -> nodes(NodeStatus::getDiskErrors));
         meters.gauges(Metric.NODE_CLOCK, () -> nodes(node -> node.getClockAheadMs() / 1e3));
         meters.gauges(
                 Metric.NODE_CERTIFICATE, () -> nodes(node -> node.getCertificateUntilMs() / 1e3));
         meters.gauges(Metric.NODE_SPACE, this::spaces);
         meters.gauges(Metric.CLIENT_RATE, () -> mounts(Operations::perSecond));
-        meters.gauges(Metric.CLIENT_TRAFFIC, () -> mounts(Operations::bytesPerSecond));
+        meters.gauges(Metric.CLIENT_THROUGHPUT, () -> mounts(Operations::bytesPerSecond));
         meters.gauges(Metric.CLIENT_P99, () -> mounts(operations -> operations.p99Ms() / 1e3));
         meters.gauges(Metric.CLIENT_WAIT, this::longestWaits);
     }

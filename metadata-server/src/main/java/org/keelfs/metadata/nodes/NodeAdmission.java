@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Plural;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.register.NonVoting;
@@ -119,8 +120,8 @@ public final class NodeAdmission {
         }
         if (request.getChunks() > 0) {
             return refused(
-                    "its store holds %,d chunks%s, and this cluster does not know it",
-                    request.getChunks(),
+                    "its store holds %s%s, and this cluster does not know it",
+                    Plural.of(request.getChunks(), "chunk"),
                     request.getLastNode() == 0 ? "" : " of node " + request.getLastNode());
         }
         if (present != null && newest != null && !isAllowedBeside(newest, request)) {
@@ -129,7 +130,7 @@ public final class NodeAdmission {
                             + " To begin another store, write new-store: %d into the configuration",
                     request.getName(),
                     present.row.id().value(),
-                    present.chunks == 0 ? "" : " with %,d chunks".formatted(present.chunks),
+                    present.chunks == 0 ? "" : " with " + Plural.of(present.chunks, "chunk"),
                     newest.row.id().value());
         }
         List<NodeRow> inUse = all.stream().map(Known::row).filter(row -> !row.gone()).toList();

@@ -7,6 +7,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 
@@ -31,16 +32,22 @@ public final class Placement {
         if (candidates.size() < replicas) {
             throw new FsException(
                     Errno.EIO,
-                    "%d replicas need as many storage nodes, registered are %d"
-                            .formatted(replicas, candidates.size()));
+                    "%s as many storage nodes; registered: %d"
+                            .formatted(
+                                    Plural.of(replicas, "replica needs", "replicas need"),
+                                    candidates.size()));
         }
         int majority = replicas / 2 + 1;
         long alive = candidates.stream().filter(Candidate::alive).count();
         if (alive < majority) {
             throw new FsException(
                     Errno.EAGAIN,
-                    "%d replicas need %d living storage nodes, alive are %d of %d"
-                            .formatted(replicas, majority, alive, candidates.size()));
+                    "%s %s; alive: %d of %d"
+                            .formatted(
+                                    Plural.of(replicas, "replica needs", "replicas need"),
+                                    Plural.of(majority, "live storage node"),
+                                    alive,
+                                    candidates.size()));
         }
         List<Candidate> order =
                 new ArrayList<>(candidates.stream().filter(Candidate::hasRoom).toList());
@@ -48,7 +55,7 @@ public final class Placement {
         if (order.size() < replicas || livingWithRoom < majority) {
             throw new FsException(
                     Errno.ENOSPC,
-                    "%d of %d storage nodes have room, %d of them live, needed are %d"
+                    "too few storage nodes have room: %d of %d, %d of them alive; needed: %d"
                             .formatted(order.size(), candidates.size(), livingWithRoom, replicas));
         }
         order.sort(

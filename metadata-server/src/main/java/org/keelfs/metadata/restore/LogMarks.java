@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.command.JumpCommand;
@@ -239,7 +240,7 @@ public final class LogMarks {
         if (lost.isEmpty()) {
             return false;
         }
-        LOG.warn("{} revocations that the database had lost are in effect again", lost.size());
+        LOG.warn("Restored {} that the database had lost", Plural.of(lost.size(), "revocation"));
         return log.submit(new RestoreStep.Revoke(lost)).join().result();
     }
 

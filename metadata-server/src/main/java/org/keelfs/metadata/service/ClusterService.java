@@ -17,6 +17,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.report.Units;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
@@ -199,7 +200,9 @@ public final class ClusterService {
                 log.submitSynced(SetHealingCommand.of(request, configuredRate))
                         .thenApplyAsync(
                                 rate -> {
-                                    LOG.info("Healing copies at most {} bytes/s", rate);
+                                    LOG.info(
+                                            "The rate limit of healing is {}/s per node",
+                                            Units.bytes(rate));
                                     healer.setRate(rate);
                                     return HealReply.getDefaultInstance();
                                 },

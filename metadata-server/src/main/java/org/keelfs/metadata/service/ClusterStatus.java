@@ -147,7 +147,9 @@ public final class ClusterStatus {
                 if (node != null && session.peer() != null) {
                     node.setCutOffMounts(node.getCutOffMounts() + 1)
                             .setCutOffMount(
-                                    withNames ? "%.80s".formatted(session.activity().place()) : "");
+                                    withNames
+                                            ? "%.80s".formatted(session.activity().location())
+                                            : "");
                 }
             }
         }

@@ -14,6 +14,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
@@ -88,10 +89,10 @@ public final class NodeOrders {
                     }
                     long held = heldBy(row);
                     LOG.warn(
-                            "{} ('{}') is removed; {} chunks were there",
+                            "{} ('{}') is removed; {} there",
                             row.id(),
                             row.name(),
-                            held);
+                            Plural.of(held, "chunk was", "chunks were"));
                     return record(row.removed()).thenApply(_ -> about(row, held).build());
                 });
     }
@@ -208,12 +209,12 @@ public final class NodeOrders {
         if (loss.withoutMajority() > 0) {
             throw new FsException(
                     Errno.EBUSY,
-                    "without %s, %,d of its %,d chunks could not be used, and %,d have no other replica%s"
+                    "without %s, %,d of its %s could not be used, and %s no other replica%s"
                             .formatted(
                                     leaving.name(),
                                     loss.withoutMajority(),
-                                    loss.held(),
-                                    loss.lost(),
+                                    Plural.of(loss.held(), "chunk"),
+                                    Plural.of(loss.lost(), "has", "have"),
                                     why));
         }
         if (answering.contains(leaving.id())) {
@@ -233,8 +234,8 @@ public final class NodeOrders {
         if (stuck > 0) {
             throw new FsException(
                     Errno.EBUSY,
-                    "no live node with free space can take %,d chunks of %s: add a node first"
-                            .formatted(stuck, drained.name()));
+                    "no live node with free space can take %s of %s: add a node first"
+                            .formatted(Plural.of(stuck, "chunk"), drained.name()));
         }
     }
 
@@ -250,9 +251,12 @@ public final class NodeOrders {
             if (volume.replicas() <= all && !works.test(volume.replicas())) {
                 throw new FsException(
                         Errno.EBUSY,
-                        "without %s, no new file of volume %s could get its %d replicas%s"
+                        "without %s, no new file of volume %s could get its %s%s"
                                 .formatted(
-                                        leaving.name(), volume.name(), volume.replicas(), advice));
+                                        leaving.name(),
+                                        volume.name(),
+                                        Plural.of(volume.replicas(), "replica"),
+                                        advice));
             }
         }
     }

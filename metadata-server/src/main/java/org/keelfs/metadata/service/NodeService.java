@@ -10,6 +10,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Endpoints;
+import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.command.PutNodeCommand;
@@ -216,7 +217,7 @@ public final class NodeService {
             var _ = log.submit(new PutNodeCommand(longer));
         }
         if (request.getDamagedCount() > 0) {
-            limited.say(id, "%s has %d damaged chunks".formatted(id, request.getDamagedCount()));
+            limited.say(id, id + " has " + Plural.of(request.getDamagedCount(), "damaged chunk"));
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
         reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()));
@@ -251,11 +252,11 @@ public final class NodeService {
 
     private void drainBadDisk(NodeRow row, long errors) {
         LOG.error(
-                "The disk of {} ('{}') has returned {} errors. Its chunks move to other nodes."
+                "The disk of {} ('{}') has returned {}. Its chunks move to other nodes."
                         + " Replace the disk",
                 row.id(),
                 row.name(),
-                errors);
+                Plural.of(errors, "error"));
         NodeRow draining = row.drainedTo(0);
         nodes.update(draining);
         var _ = record(draining);

@@ -77,7 +77,7 @@ public final class MountActivity {
     }
 
     /** Host and directory of the mount, or an empty text before its first report. */
-    public String place() {
+    public String location() {
         return last.getHost().isEmpty() ? "" : last.getHost() + ":" + last.getDirectory();
     }
 

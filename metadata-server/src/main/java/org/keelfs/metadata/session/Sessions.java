@@ -27,23 +27,23 @@ public final class Sessions {
     private final Set<RpcPeer> watched = new HashSet<>();
 
     /** Open sessions and those that are being opened, by the subject of their certificate. */
-    private final FairBudget places;
+    private final FairBudget slots;
 
     /**
      * @param sessionsMax of all certificates together; one of them gets half
      */
     public Sessions(long sessionsMax) {
-        this.places = new FairBudget(sessionsMax);
+        this.slots = new FairBudget(sessionsMax);
     }
 
-    /** Keeps a place while a session is recorded. Returns false when there is none. */
+    /** Keeps a slot while a session is recorded. Returns false when there is none. */
     public boolean reserve(ByteString subject) {
-        return places.take(subject, 1);
+        return slots.take(subject, 1);
     }
 
     /** Ends a {@link #reserve}. */
     public void release(ByteString subject) {
-        places.giveBack(subject, 1);
+        slots.giveBack(subject, 1);
     }
 
     /** One open session. */
@@ -83,10 +83,10 @@ public final class Sessions {
 
         /** Host and directory of its mount, for messages. */
         public String description() {
-            String place = activity.place();
+            String location = activity.location();
             RpcPeer peer = peer();
-            return !place.isEmpty()
-                    ? place
+            return !location.isEmpty()
+                    ? location
                     : "session " + id + (peer == null ? "" : " at " + peer.address());
         }
 
@@ -99,7 +99,7 @@ public final class Sessions {
     public Session add(SessionRow row) {
         Session session = new Session(row);
         open.put(row.id(), session);
-        places.takeAnyway(session.subject, 1);
+        slots.takeAnyway(session.subject, 1);
         return session;
     }
 

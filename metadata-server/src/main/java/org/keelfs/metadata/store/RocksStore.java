@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.namespace.Tables;
 import org.keelfs.tables.Family;
 import org.keelfs.tables.KeySpace;
@@ -179,10 +180,10 @@ public final class RocksStore implements AutoCloseable {
                 throw new StoreException(
                         damaged(
                                 directory,
-                                before
-                                        + " records were synced to disk, but only "
-                                        + left
-                                        + " are left"));
+                                Plural.of(before, "record was", "records were")
+                                        + " synced to disk, but only "
+                                        + Plural.of(left, "is", "are")
+                                        + " left"));
             }
         }
     }

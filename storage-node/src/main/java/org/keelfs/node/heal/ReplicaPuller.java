@@ -129,7 +129,7 @@ public final class ReplicaPuller implements AutoCloseable {
         try {
             executor.execute(() -> request.reply(run(order, request::tellProgress)));
         } catch (RejectedExecutionException e) {
-            request.fail(RpcStatus.BUSY, "too many chunks are on their way to this node");
+            request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
         }
     }
 

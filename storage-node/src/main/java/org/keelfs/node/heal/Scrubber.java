@@ -99,7 +99,7 @@ public final class Scrubber implements AutoCloseable {
                 if (pauseMs == 0) {
                     try {
                         long found = scrubAll();
-                        LOG.info("All sectors are scrubbed: {} damaged ones were found", found);
+                        LOG.info("All sectors are scrubbed; damaged sectors: {}", found);
                     } catch (RuntimeException e) {
                         LOG.error("Scrubbing stops at {}, and goes on later", progress, e);
                         pauseMs = LOOK_MS;

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import org.keelfs.base.Plural;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.register.NonVoting;
 import org.slf4j.Logger;
@@ -120,9 +121,9 @@ public final class SectorStore implements AutoCloseable {
             throw new IOException("interrupted while the store was opened", e);
         }
         LOG.info(
-                "store open: {} records replayed, {} segments",
-                outcome.records(),
-                log.segments().size());
+                "store open: {} replayed, {}",
+                Plural.of(outcome.records(), "record"),
+                Plural.of(log.segments().size(), "segment"));
         index.setNonVoting(identity.nonVoting());
         threads.start("store-maintenance", this::maintain);
     }
