@@ -11,17 +11,25 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 
 /**
  * Reads the configuration of one process. A YAML file of flat settings becomes a record whose
- * components carry {@link Setting}. The component {@code leaseTermMs} is the key {@code
- * lease-term-ms} in the file and {@code KEELFS_LEASE_TERM_MS} in the environment. The environment
- * wins over the file, and the file over the default. Components are String, int, long, boolean or
- * Path.
+ * components carry {@link Setting}. The component {@code metadataHost} is the key {@code
+ * metadata-host} in the file and {@code KEELFS_METADATA_HOST} in the environment. Options of the
+ * command line win over the environment, the environment over the file, and the file over the
+ * default. Components are String, int, long, boolean or Path.
+ *
+ * <p>A component whose name ends in a unit is a time or a size. Its key has no unit, and its value
+ * has one: {@code leaseTermMs} is {@code lease-term: 30s}. A script that computes the value may put
+ * the unit into the key instead: {@code lease-term-ms: 30000}.
  */
 public final class ConfigFile {
     /** Keeps numbers as they are written: the racks 1.1 and 1.10 are two. */
@@ -30,6 +38,35 @@ public final class ConfigFile {
                     .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
                     .disable(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES)
                     .build();
+
+    private static final String COMMAND_LINE = "command line";
+
+    /** A value with the name under which it was given, and the origin for messages. */
+    private record Given(String origin, String name, String text, boolean isBareNumber) {
+        ConfigException refused(String problem) {
+            return new ConfigException(Printable.of(origin + ": setting '" + name + "'" + problem));
+        }
+    }
+
+    /**
+     * A file, the environment or the command line. {@code naming} turns a key into a name there.
+     */
+    private record Source(String origin, Map<String, String> values, UnaryOperator<String> naming) {
+        @Nullable Given find(SettingKey setting) {
+            String name = naming.apply(setting.key());
+            String bareName = naming.apply(setting.bareKey());
+            String text = values.get(name);
+            String bare = values.get(bareName);
+            if (text == null) {
+                return bare == null ? null : new Given(origin, bareName, bare, true);
+            }
+            var given = new Given(origin, name, text, false);
+            if (bare != null && setting.unit() != null) {
+                throw given.refused(" is also given as '" + bareName + "': remove one of them");
+            }
+            return given;
+        }
+    }
 
     private ConfigFile() {}
 
@@ -44,34 +81,65 @@ public final class ConfigFile {
     }
 
     /**
+     * The same with options of the command line, by their keys in the file.
+     *
+     * @param file null: there is none
+     */
+    public static <T extends Record> T load(
+            @Nullable Path file,
+            Class<T> type,
+            Map<String, String> env,
+            Map<String, String> options) {
+        return file == null
+                ? conclude(type, Map.of(), env, options, COMMAND_LINE)
+                : conclude(type, read(file), env, options, file.toString());
+    }
+
+    /**
      * Makes the record from settings that are already read, by their keys in the file.
      *
      * @param origin of the settings, for messages
      */
     public static <T extends Record> T conclude(
             Class<T> type, Map<String, String> given, Map<String, String> env, String origin) {
+        return conclude(type, given, env, Map.of(), origin);
+    }
+
+    private static <T extends Record> T conclude(
+            Class<T> type,
+            Map<String, String> file,
+            Map<String, String> env,
+            Map<String, String> options,
+            String origin) {
+        List<Source> weakestFirst =
+                List.of(
+                        new Source(origin, file, key -> key),
+                        new Source("environment", env, ConfigFile::environmentName),
+                        new Source(COMMAND_LINE, options, key -> key));
         RecordComponent[] components = type.getRecordComponents();
-        Map<String, String> left = new LinkedHashMap<>(given);
+        var unknown = new LinkedHashSet<>(file.keySet());
         Object[] values = new Object[components.length];
         Class<?>[] types = new Class<?>[components.length];
         for (int i = 0; i < components.length; i++) {
             RecordComponent component = components[i];
             types[i] = component.getType();
-            String key = key(component.getName());
-            String fromFile = left.remove(key);
-            String fromEnvironment = env.get(environmentName(key));
-            String text = fromEnvironment != null ? fromEnvironment : fromFile;
-            if (text == null || text.isEmpty()) {
-                text = setting(component).value();
+            var key = SettingKey.of(component);
+            unknown.removeIf(key::matches);
+            Given given = null;
+            for (Source source : weakestFirst) {
+                Given found = source.find(key);
+                given = found == null ? given : found;
             }
-            if (text.equals(Setting.REQUIRED)) {
-                throw new ConfigException(origin + ": setting '" + key + "' is missing");
+            if (given == null || given.text.isEmpty()) {
+                given = new Given(origin, key.key(), setting(component).value(), false);
             }
-            values[i] = convert(component, text, key, origin);
+            if (given.text.equals(Setting.REQUIRED)) {
+                throw given.refused(" is missing");
+            }
+            values[i] = convert(component, given, given.isBareNumber ? null : key.unit());
         }
-        if (!left.isEmpty()) {
-            throw new ConfigException(
-                    origin + ": unknown setting '" + left.keySet().iterator().next() + "'");
+        if (!unknown.isEmpty()) {
+            throw new ConfigException(origin + ": unknown setting '" + unknown.getFirst() + "'");
         }
         return construct(type, types, values, origin);
     }
@@ -81,13 +149,14 @@ public final class ConfigFile {
         var out = new StringBuilder();
         for (RecordComponent component : type.getRecordComponents()) {
             Setting setting = setting(component);
+            var key = SettingKey.of(component);
             out.append("# ").append(setting.doc());
             if (isNumber(component)) {
-                out.append(" (").append(range(setting)).append(')');
+                out.append(" (").append(range(setting, key.unit())).append(')');
             }
             out.append('\n');
             boolean required = setting.value().equals(Setting.REQUIRED);
-            out.append(required ? "# (required) " : "# ").append(key(component.getName()));
+            out.append(required ? "# (required) " : "# ").append(key.key());
             out.append(": ").append(required ? "" : setting.value()).append("\n\n");
         }
         return out.toString();
@@ -126,13 +195,14 @@ public final class ConfigFile {
     }
 
     private static Object convert(
-            RecordComponent component, String text, String key, String origin) {
+            RecordComponent component, Given given, SettingKey.@Nullable Suffix unit) {
+        String text = given.text;
         Class<?> type = component.getType();
         try {
             if (type == String.class) {
                 return text;
             } else if (isNumber(component)) {
-                long number = inRange(text, key, setting(component), origin);
+                long number = inRange(given, unit, setting(component));
                 return type == int.class ? (Object) Math.toIntExact(number) : (Object) number;
             } else if (type == boolean.class) {
                 if (!text.equals("true") && !text.equals("false")) {
@@ -143,7 +213,8 @@ public final class ConfigFile {
                 return Path.of(text);
             }
         } catch (IllegalArgumentException e) {
-            throw new ConfigException(origin + ": setting '" + key + "': bad value '" + text + "'");
+            throw given.refused(
+                    ": " + (unit == null ? "bad value '" + text + "'" : e.getMessage()));
         }
         throw new IllegalStateException("no settings of " + type);
     }
@@ -152,18 +223,18 @@ public final class ConfigFile {
         return component.getType() == int.class || component.getType() == long.class;
     }
 
-    private static long inRange(String text, String key, Setting setting, String origin) {
-        long number = Long.parseLong(text);
+    private static long inRange(Given given, SettingKey.@Nullable Suffix unit, Setting setting) {
+        long number = unit == null ? Long.parseLong(given.text) : unit.parse(given.text);
         if (number < setting.min() || number > setting.max()) {
-            throw new ConfigException(
-                    "%s: setting '%s' must be %s, not %s"
-                            .formatted(origin, key, range(setting), text));
+            throw given.refused(" must be " + range(setting, unit) + ", not " + given.text);
         }
         return number;
     }
 
-    private static String range(Setting setting) {
-        return setting.min() + " to " + setting.max();
+    private static String range(Setting setting, SettingKey.@Nullable Suffix unit) {
+        return unit == null
+                ? setting.min() + " to " + setting.max()
+                : unit.format(setting.min()) + " to " + unit.format(setting.max());
     }
 
     private static <T extends Record> T construct(
@@ -191,13 +262,9 @@ public final class ConfigFile {
         return setting;
     }
 
-    private static String key(String componentName) {
-        return componentName.replaceAll("([A-Z])", "-$1").toLowerCase(Locale.ROOT);
-    }
-
     /** Whether the record has a setting with this key. */
     public static boolean hasSetting(Class<? extends Record> type, String key) {
-        return Stream.of(type.getRecordComponents()).anyMatch(c -> key(c.getName()).equals(key));
+        return Stream.of(type.getRecordComponents()).anyMatch(c -> SettingKey.of(c).matches(key));
     }
 
     /** The variable of the environment that sets this key. */

@@ -12,15 +12,15 @@ public @interface Setting {
     /** The value of a setting that must be given. */
     String REQUIRED = "\0required";
 
-    /** Meaning of the setting, with its unit. */
+    /** Meaning of the setting. */
     String doc();
 
     /** Default value as it would stand in the file. An empty text means "none". */
     String value() default REQUIRED;
 
-    /** Least value of a number. */
+    /** Least value of a number, in the unit of the component. */
     long min() default 0;
 
-    /** Greatest value of a number. */
+    /** Greatest value of a number, in the unit of the component. */
     long max() default Integer.MAX_VALUE;
 }

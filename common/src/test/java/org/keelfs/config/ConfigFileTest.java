@@ -10,14 +10,22 @@ import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ConfigFileTest {
     record Sample(
             @Setting(doc = "Where to listen", value = "127.0.0.1") String listenHost,
             @Setting(doc = "Port", min = 1, max = 65_535) int port,
-            @Setting(doc = "Term, ms", value = "30000", max = 60_000) long leaseTermMs,
+            @Setting(doc = "Term", value = "30s", max = 60_000) long leaseTermMs,
             @Setting(doc = "Store", value = "data") Path store,
             @Setting(doc = "Verbose", value = "false") boolean verbose) {}
+
+    record Measured(
+            @Setting(doc = "Time", value = "5m", min = 1, max = 86_400_000) int healAfterMs,
+            @Setting(doc = "Size", value = "32M", max = 65_536) int cacheMib,
+            @Setting(doc = "Size", value = "4K", max = Long.MAX_VALUE) long bufferBytes,
+            @Setting(doc = "Time", value = "14d") int scrubDays) {}
 
     @TempDir Path dir;
 
@@ -51,6 +59,72 @@ class ConfigFileTest {
         var config = ConfigFile.load(file("port: 7\nlease-term-ms: 6\n"), Sample.class, env);
         assertEquals(5, config.leaseTermMs());
         assertEquals(9, config.port());
+    }
+
+    @Test
+    void timesAndSizesHaveUnits() throws IOException {
+        Path file = file("heal-after: 2h # long\ncache: 1G\nbuffer: 0B\nscrub: 48h");
+        assertEquals(
+                new Measured(7_200_000, 1_024, 0, 2),
+                ConfigFile.load(file, Measured.class, Map.of()));
+        assertEquals(
+                new Measured(300_000, 32, 4_096, 14),
+                ConfigFile.load(file(""), Measured.class, Map.of()));
+    }
+
+    @Test
+    void theStrongerSourceWinsInEitherForm() throws IOException {
+        Path file = file("heal-after-ms: 7\ncache: 1G\nbuffer: 1K\nscrub-days: 3");
+        var env =
+                Map.of(
+                        "KEELFS_HEAL_AFTER",
+                        "8s",
+                        "KEELFS_CACHE_MIB",
+                        "5",
+                        "KEELFS_BUFFER_BYTES",
+                        "9");
+        assertEquals(
+                new Measured(8_000, 5, 2L << 40, 3),
+                ConfigFile.load(file, Measured.class, env, Map.of("buffer", "2t")));
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            quoteCharacter = '"',
+            textBlock =
+                    """
+        heal-after: 7200 | 'heal-after': '7200' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
+        heal-after: 2M | 'heal-after': '2M' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
+        cache: 1.5G | 'cache': '1.5G' is not a size with a unit, such as 512B, 64K, 200M, 1G or 2T
+        heal-after: 2d | 'heal-after' must be 1ms to 1d, not 2d
+        heal-after-ms: 0 | 'heal-after-ms' must be 1 to 86400000, not 0
+        heal-after-ms: 2h | 'heal-after-ms': bad value '2h'
+        buffer: 16777216T | 'buffer': '16777216T' is too large
+        buffer: 99999999999999999999B | 'buffer': '99999999999999999999B' is too large
+        cache: 1500K | 'cache': '1500K' is not a multiple of 1M
+        scrub: 12h | 'scrub': '12h' is not a multiple of 1d
+        {cache: 1M, cache-mib: 1} | 'cache' is also given as 'cache-mib': remove one of them
+        """)
+    void aBadTimeOrSizeIsExplained(String text, String message) throws IOException {
+        Path file = file(text);
+        var e =
+                assertThrows(
+                        ConfigException.class,
+                        () -> ConfigFile.load(file, Measured.class, Map.of()));
+        assertEquals(file + ": setting " + message, e.getMessage());
+    }
+
+    @Test
+    void aBadVariableIsNamed() {
+        var env = Map.of("KEELFS_CACHE", "1M", "KEELFS_CACHE_MIB", "1");
+        var e =
+                assertThrows(
+                        ConfigException.class,
+                        () -> ConfigFile.conclude(Measured.class, Map.of(), env, "test"));
+        assertEquals(
+                "environment: setting 'KEELFS_CACHE' is also given as 'KEELFS_CACHE_MIB': remove one of them",
+                e.getMessage());
     }
 
     @Test
@@ -94,6 +168,6 @@ class ConfigFileTest {
     @Test
     void defaultsAreDescribedWithTheirDocumentation() {
         String text = ConfigFile.describe(Sample.class);
-        assertTrue(text.contains("# Term, ms (0 to 60000)\n# lease-term-ms: 30000"), text);
+        assertTrue(text.contains("# Term (0s to 1m)\n# lease-term: 30s"), text);
     }
 }

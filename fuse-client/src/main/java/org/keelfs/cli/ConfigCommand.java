@@ -20,7 +20,8 @@ final class ConfigCommand {
             name = "describe",
             description = {
                 "Prints all settings of a process with their defaults, as a configuration file.",
-                "Each can also be set by the environment: lease-term-ms by KEELFS_LEASE_TERM_MS."
+                "Times have a unit ms, s, m, h or d, and sizes B, K, M, G or T.",
+                "The environment overrides the file: KEELFS_LEASE_TERM=10s sets lease-term."
             })
     static final class Describe implements Callable<Integer> {
         @Parameters(

@@ -246,7 +246,7 @@ final class KeelfsTest {
     @Test
     void settingsOfAMountAreDocumented() {
         assertEquals(ExitCode.OK, Keelfs.run("config", "describe", "mount"));
-        assertTrue(out.toString(StandardCharsets.UTF_8).contains("# write-buffer-bytes: "));
+        assertTrue(out.toString(StandardCharsets.UTF_8).contains("# write-buffer: 64M\n"));
     }
 
     @Test

@@ -4,6 +4,7 @@ import java.net.URI;
 import java.net.http.HttpRequest;
 import java.nio.file.Path;
 import org.keelfs.config.ConfigException;
+import org.keelfs.config.Quantity;
 import org.keelfs.config.Setting;
 
 /** Configuration of one metadata server. */
@@ -42,29 +43,30 @@ public record MetadataConfig(
         @Setting(doc = "Certificate of the cluster's authority (PEM)") Path ca,
         @Setting(doc = "Certificate of this server (PEM)") Path cert,
         @Setting(doc = "Private key of this server (PEM)") Path key,
-        @Setting(
-                        doc = "Term of leases after a renewal, ms",
-                        value = "30000",
-                        min = 1,
-                        max = 86_400_000)
+        @Setting(doc = "Term of leases after a renewal", value = "30s", min = 1, max = 86_400_000)
                 int leaseTermMs,
         @Setting(
-                        doc = "Bound on the drift of clock rates over a lease term, ms",
-                        value = "5000",
+                        doc = "Bound on the drift of clock rates over a lease term",
+                        value = "5s",
                         max = 86_400_000)
                 int leaseMarginMs,
-        @Setting(doc = "How often mounts renew, ms", value = "5000", min = 1, max = 86_400_000)
+        @Setting(
+                        doc = "Interval at which mounts renew their sessions",
+                        value = "5s",
+                        min = 1,
+                        max = 86_400_000)
                 int renewMs,
         @Setting(
                         doc =
-                                "A mount that renews but does not return a recalled lease is evicted after, ms",
-                        value = "30000",
+                                "Time after which a mount that renews but keeps a recalled lease is evicted",
+                        value = "30s",
                         min = 1,
                         max = 86_400_000)
                 int recallStallMs,
         @Setting(
-                        doc = "A silent mount in nobody's way is evicted after, ms",
-                        value = "600000",
+                        doc =
+                                "Time after which a silent mount is evicted although it blocks no other mount",
+                        value = "10m",
                         min = 1,
                         max = 86_400_000)
                 int abandonMs,
@@ -82,50 +84,50 @@ public record MetadataConfig(
                         max = 1_000_000)
                 int sessionsMax,
         @Setting(
-                        doc = "How often storage nodes report, ms",
-                        value = "3000",
+                        doc = "Interval between two heartbeats of a storage node",
+                        value = "3s",
                         min = 1,
                         max = 86_400_000)
                 int heartbeatMs,
         @Setting(
                         doc =
-                                "A silent storage node is lost, and its chunks get other nodes, after, ms",
-                        value = "300000",
+                                "Time after which a silent storage node counts as lost, and healing begins",
+                        value = "5m",
                         min = 1,
-                        max = 2_000_000_000)
+                        max = 24 * 86_400_000)
                 int healAfterMs,
         @Setting(
                         doc =
-                                "Speed at which each storage node copies replicas of others, MiB/s; `keelfs heal --rate` changes it",
-                        value = "64",
+                                "Highest healing throughput of each storage node, per second; `keelfs heal --rate` changes it",
+                        value = "64M",
                         min = 1,
                         max = 65_536)
-                int healMibPerSecond,
-        @Setting(doc = "Life of a capability, ms", value = "600000", min = 1_000, max = 86_400_000)
+                int healRateMibPerSecond,
+        @Setting(doc = "Lifetime of a capability", value = "10m", min = 1_000, max = 86_400_000)
                 int capabilityMs,
         @Setting(
-                        doc = "Memory for blocks of the store read from files, MiB",
-                        value = "32",
+                        doc = "Memory for blocks of the store read from files",
+                        value = "32M",
                         min = 1,
                         max = 65_536)
                 int storeCacheMib,
         @Setting(
-                        doc = "Memory for rows not yet in sorted files, MiB",
-                        value = "16",
+                        doc = "Memory for rows not yet in sorted files",
+                        value = "16M",
                         min = 4,
                         max = 65_536)
                 int storeMemtableMib,
         @Setting(
-                        doc = "Log kept before rows are written to sorted files, MiB",
-                        value = "128",
+                        doc = "Log kept before rows are written to sorted files",
+                        value = "128M",
                         min = 4,
                         max = 65_536)
                 int storeLogMib,
         @Setting(
                         doc =
-                                "Space on the disk of the store that new names and attributes never get, MiB",
-                        value = "256",
-                        max = 2_000_000_000)
+                                "Space on the disk of the store that is reserved: new metadata cannot use it",
+                        value = "256M",
+                        max = 1 << 30)
                 int storeReserveMib,
         @Setting(
                         doc = "Threads that move bytes on the network; 0: 1 or 2, by processors",
@@ -138,13 +140,17 @@ public record MetadataConfig(
         }
         if (renewMs > leaseTermMs / 2) {
             throw new ConfigException(
-                    "renew-ms (%d) must be at most half of lease-term-ms (%d)"
-                            .formatted(renewMs, leaseTermMs));
+                    "renew (%s) must be at most half of lease-term (%s)"
+                            .formatted(
+                                    Quantity.TIME.format(renewMs),
+                                    Quantity.TIME.format(leaseTermMs)));
         }
         if (abandonMs < leaseTermMs + leaseMarginMs) {
             throw new ConfigException(
-                    "abandon-ms (%d) must be at least lease-term-ms and lease-margin-ms (%d)"
-                            .formatted(abandonMs, leaseTermMs + leaseMarginMs));
+                    "abandon (%s) must be at least lease-term plus lease-margin (%s)"
+                            .formatted(
+                                    Quantity.TIME.format(abandonMs),
+                                    Quantity.TIME.format(leaseTermMs + leaseMarginMs)));
         }
         if (!alertWebhook.isEmpty()) {
             try {

@@ -369,7 +369,7 @@ public final class RunningServer implements AutoCloseable {
     }
 
     private long healingRate() {
-        return (long) config.healMibPerSecond() << 20;
+        return (long) config.healRateMibPerSecond() << 20;
     }
 
     private LeaseTableConfig leaseTimes() {

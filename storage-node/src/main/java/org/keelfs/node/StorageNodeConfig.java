@@ -29,7 +29,7 @@ public record StorageNodeConfig(
                 String rack,
         @Setting(
                         doc =
-                                "What fails together with this node, as a host with several disks; two"
+                                "Host of this node, which is its failure domain; two"
                                         + " replicas of a chunk go to one host only if there are too"
                                         + " few. Empty: the name of this host",
                         value = "")
@@ -49,47 +49,42 @@ public record StorageNodeConfig(
                 int eventLoops,
         @Setting(doc = "Threads that read long runs from the log", value = "2", min = 1, max = 256)
                 int readThreads,
-        @Setting(doc = "Memory for replies with sectors, MiB", value = "32", min = 4, max = 65_536)
+        @Setting(doc = "Memory for replies with sectors", value = "32M", min = 4, max = 65_536)
                 int readBufferMib,
         @Setting(
-                        doc = "Memory for the run maps of chunks in use, MiB",
-                        value = "32",
+                        doc = "Memory for the run maps of chunks in use",
+                        value = "32M",
                         min = 1,
                         max = 65_536)
                 int indexMemoryMib,
-        @Setting(doc = "Block cache of the index on disk, MiB", value = "8", min = 1, max = 65_536)
+        @Setting(doc = "Block cache of the index on disk", value = "8M", min = 1, max = 65_536)
                 int indexCacheMib,
-        @Setting(
-                        doc = "Sectors received and not durable yet, MiB",
-                        value = "32",
-                        min = 2,
-                        max = 65_536)
+        @Setting(doc = "Sectors received and not durable yet", value = "32M", min = 2, max = 65_536)
                 int inFlightMib,
-        @Setting(doc = "Size of one file of the log, MiB", value = "64", min = 16, max = 1_024)
+        @Setting(doc = "Size of one file of the log", value = "64M", min = 16, max = 1_024)
                 int segmentMib,
         @Setting(
-                        doc = "Free disk space that is never given to sectors, MiB",
-                        value = "256",
+                        doc = "Free disk space that is never given to sectors",
+                        value = "256M",
                         max = 16_777_216)
                 int reserveMib,
         @Setting(
-                        doc =
-                                "Log written since the last checkpoint that makes the next one due, MiB",
-                        value = "256",
+                        doc = "Log written since the last checkpoint that makes the next one due",
+                        value = "256M",
                         min = 1,
                         max = 1_048_576)
-                int checkpointMib,
+                int checkpointLogMib,
         @Setting(
-                        doc = "Most time between two checkpoints, ms",
-                        value = "60000",
+                        doc = "Longest time between two checkpoints",
+                        value = "1m",
                         min = 1,
                         max = 86_400_000)
                 long checkpointMs,
         @Setting(
                         doc =
-                                "Days in which all sectors are read once to find damaged ones; 0 switches"
-                                        + " it off",
-                        value = "14",
+                                "Period in which the scrubber reads all sectors once, in whole days;"
+                                        + " 0d switches it off",
+                        value = "14d",
                         max = 3_650)
                 int scrubDays) {
     /** All addresses of a host. A client elsewhere would connect to itself. */
@@ -125,7 +120,7 @@ public record StorageNodeConfig(
         return new StoreOptions(
                 segmentMib << 20,
                 (long) inFlightMib << 20,
-                (long) checkpointMib << 20,
+                (long) checkpointLogMib << 20,
                 checkpointMs,
                 (long) reserveMib << 20,
                 StoreOptions.DEFAULT.maintenanceMs());

@@ -1,6 +1,5 @@
 package org.keelfs.cli.admin;
 
-import java.util.Locale;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
@@ -9,13 +8,11 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
-import picocli.CommandLine.TypeConversionException;
 
 /** The command {@code keelfs heal}. */
 @Command(
@@ -32,8 +29,8 @@ public final class HealCommand implements Callable<Integer> {
 
     @Option(
             names = "--rate",
-            paramLabel = "BYTES",
-            converter = Rate.class,
+            paramLabel = "SIZE",
+            converter = UnitOptions.Rate.class,
             description = "Highest healing throughput of each node, per second, as 200M or 1G.")
     long rate;
 
@@ -50,21 +47,6 @@ public final class HealCommand implements Callable<Integer> {
             server.heal(request.build());
         }
         return ExitCode.OK;
-    }
-
-    /** A number of bytes with an optional unit K, M or G of 2^10, 2^20 or 2^30. */
-    static final class Rate implements ITypeConverter<Long> {
-        private static final String UNITS = "KMG";
-
-        @Override
-        public Long convert(String text) {
-            if (!text.matches("[1-9][0-9]{0,8}[KMGkmg]?")) {
-                throw new TypeConversionException("'" + text + "' is no rate such as 200M");
-            }
-            int unit = UNITS.indexOf(text.substring(text.length() - 1).toUpperCase(Locale.ROOT));
-            String digits = unit < 0 ? text : text.substring(0, text.length() - 1);
-            return Long.parseLong(digits) << (10 * (unit + 1));
-        }
     }
 
     @Command(

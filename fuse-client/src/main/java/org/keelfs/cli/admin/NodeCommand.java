@@ -15,11 +15,9 @@ import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.TypeConversionException;
 
 /** The command {@code keelfs node}. */
 @Command(
@@ -204,7 +202,7 @@ public final class NodeCommand {
                 names = "--for",
                 paramLabel = "TIME",
                 defaultValue = "1h",
-                converter = Time.class,
+                converter = UnitOptions.Time.class,
                 description = "For how long, as 90s, 30m, 2h or 1d; default: ${DEFAULT-VALUE}.")
         Duration time = Duration.ofHours(1);
 
@@ -233,23 +231,6 @@ public final class NodeCommand {
                                     name(reply),
                                     Units.time(time),
                                     Plural.of(reply.getChunks(), "chunk stays", "chunks stay")));
-        }
-    }
-
-    /** A number with a unit s, m, h or d. */
-    static final class Time implements ITypeConverter<Duration> {
-        @Override
-        public Duration convert(String text) {
-            if (!text.matches("[1-9][0-9]{0,5}[smhd]")) {
-                throw new TypeConversionException("'" + text + "' is no time such as 30m");
-            }
-            long number = Long.parseLong(text.substring(0, text.length() - 1));
-            return switch (text.charAt(text.length() - 1)) {
-                case 's' -> Duration.ofSeconds(number);
-                case 'm' -> Duration.ofMinutes(number);
-                case 'h' -> Duration.ofHours(number);
-                default -> Duration.ofDays(number);
-            };
         }
     }
 

@@ -27,7 +27,7 @@ import picocli.CommandLine.Spec;
             "Starts one metadata server, storage nodes and mounts as processes of their own, makes the volume"
                     + " \"main\", and mounts it at DIR/mnt (with several mounts: DIR/mnt1, DIR/mnt2, ...). What"
                     + " runs already is left alone.",
-            "Times and limits of all processes can be set by the environment, for example KEELFS_LEASE_TERM_MS=3000;"
+            "Times and limits of all processes can be set by the environment, for example KEELFS_HEAL_AFTER=30s;"
                     + " \"scripts/keelfs config describe metadata-server\" and the like document them."
         })
 public final class UpCommand implements Callable<Integer> {

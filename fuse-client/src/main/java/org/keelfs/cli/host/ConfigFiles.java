@@ -37,8 +37,8 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
- * Configuration files of the processes on this host. A file that exists is never written anew, because
- * an administrator may have changed it.
+ * Configuration files of the processes on this host. A file that exists is never written anew,
+ * because an administrator may have changed it.
  *
  * @param paths where they are
  */

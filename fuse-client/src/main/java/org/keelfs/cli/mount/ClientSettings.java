@@ -16,7 +16,7 @@ import org.keelfs.config.ConfigFile;
  */
 final class ClientSettings {
     private final @Nullable Path file;
-    private final Map<String, String> environment = new HashMap<>(System.getenv());
+    private final Map<String, String> options = new HashMap<>();
 
     ClientSettings(@Nullable Path file) {
         this.file = file;
@@ -24,7 +24,7 @@ final class ClientSettings {
 
     /** Sets a value by its name in the file. */
     void set(String key, String value) {
-        environment.put(ConfigFile.environmentName(key), value);
+        options.put(key, value);
     }
 
     /** Options of mount(8) that need no action here. */
@@ -64,8 +64,6 @@ final class ClientSettings {
     }
 
     MountConfig conclude() {
-        return file == null
-                ? ConfigFile.conclude(MountConfig.class, Map.of(), environment, "command line")
-                : ConfigFile.load(file, MountConfig.class, environment);
+        return ConfigFile.load(file, MountConfig.class, System.getenv(), options);
     }
 }

@@ -18,23 +18,23 @@ public record MountConfig(
         @Setting(doc = "File with the volume's password in its first line") Path passwordFile,
         @Setting(doc = "Directory for the identity of this mount and its lock") Path stateDir,
         @Setting(
-                        doc = "Bytes that may wait for write-back; writers wait above it",
-                        value = "67108864",
+                        doc = "Dirty data that may wait for write-back; writers block above it",
+                        value = "64M",
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long writeBufferBytes,
         @Setting(
                         doc =
-                                "Bytes of decrypted sectors kept for reading; fewer while the rest of the process takes over 240 MiB",
-                        value = "201326592",
+                                "Read cache of decrypted sectors; smaller while the rest of the process takes over 240 MiB",
+                        value = "192M",
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long cleanCacheBytes,
         @Setting(
                         doc =
-                                "Read-ahead of the kernel, KiB; needs root, 0 leaves the system's."
+                                "Read-ahead of the kernel; needs root, 0M leaves the system's."
                                         + " A mapped page that is missing costs a read of this size",
-                        value = "0",
+                        value = "0M",
                         max = 1_048_576)
                 int readAheadKb,
         @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
@@ -44,26 +44,27 @@ public record MountConfig(
         @Setting(doc = "Ignore setuid and setgid bits of programs", value = "false") boolean nosuid,
         @Setting(doc = "Device nodes cannot be opened", value = "false") boolean nodev,
         @Setting(doc = "Programs cannot be run", value = "false") boolean noexec,
-        @Setting(doc = "Note no access times", value = "false") boolean noatime,
-        @Setting(doc = "Note no access times of directories", value = "false") boolean nodiratime,
+        @Setting(doc = "Do not update access times", value = "false") boolean noatime,
+        @Setting(doc = "Do not update access times of directories", value = "false")
+                boolean nodiratime,
         @Setting(doc = "File locks count on all mounts; false: in this kernel only", value = "true")
                 boolean locks,
         @Setting(doc = "Port for Prometheus on 127.0.0.1; 0 for none", value = "0", max = 65_535)
                 int metricsPort,
         @Setting(
-                        doc = "Time after which an operation ends with EIO, ms",
-                        value = "60000",
+                        doc = "Time after which an operation ends with EIO",
+                        value = "1m",
                         min = 1,
                         max = 86_400_000)
                 long operationTimeoutMs,
         @Setting(
-                        doc = "Bound on the drift of clock rates over a lease term, ms",
-                        value = "5000",
+                        doc = "Bound on the drift of clock rates over a lease term",
+                        value = "5s",
                         max = 86_400_000)
                 long leaseMarginMs,
         @Setting(
-                        doc = "Age at which written bytes are sent to the nodes, ms",
-                        value = "3000",
+                        doc = "Age at which write-back sends dirty data to the nodes",
+                        value = "3s",
                         min = 1,
                         max = 86_400_000)
                 long dirtyAgeMs,
@@ -75,8 +76,8 @@ public record MountConfig(
                 long inodesMax,
         @Setting(
                         doc =
-                                "Answer changes of names and attributes after the server's log"
-                                        + " instead of under leases",
+                                "Metadata operations wait for the server's log, instead of being"
+                                        + " answered locally under a lease or a directory delegation",
                         value = "false")
                 boolean syncNamespace) {
     /** Smallest write buffer: four frames of 1 MiB. One file needs this much to keep moving. */

@@ -11,19 +11,20 @@ import picocli.CommandLine.TypeConversionException;
 final class UnitOptionsTest {
     @Test
     void readsRatesAndTimes() {
-        assertEquals(200L << 20, new HealCommand.Rate().convert("200M"));
-        assertEquals(1_500, new HealCommand.Rate().convert("1500"));
-        assertEquals(Duration.ofMinutes(90), new NodeCommand.Time().convert("90m"));
-        for (String wrong : List.of("", "0", "M", "-1M", "1.5G", "1h", "99999999999")) {
+        assertEquals(200L << 20, new UnitOptions.Rate().convert("200M"));
+        assertEquals(1_500, new UnitOptions.Rate().convert("1500B"));
+        assertEquals(Duration.ofMinutes(90), new UnitOptions.Time().convert("90m"));
+        for (String wrong :
+                List.of("", "0", "M", "-1M", "1.5G", "1h", "99999999999", "64", "0M", "2T")) {
             assertThrows(
                     TypeConversionException.class,
-                    () -> new HealCommand.Rate().convert(wrong),
+                    () -> new UnitOptions.Rate().convert(wrong),
                     wrong);
         }
-        for (String wrong : List.of("", "0m", "h", "12", "1w", "-1s")) {
+        for (String wrong : List.of("", "0m", "h", "12", "1w", "-1s", "3651d")) {
             assertThrows(
                     TypeConversionException.class,
-                    () -> new NodeCommand.Time().convert(wrong),
+                    () -> new UnitOptions.Time().convert(wrong),
                     wrong);
         }
     }

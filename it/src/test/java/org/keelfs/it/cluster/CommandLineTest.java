@@ -79,7 +79,7 @@ final class CommandLineTest {
     private Path mountConfig(String... changes) throws IOException {
         var all = new ArrayList<>(List.of(changes));
         all.add("metrics-port: 0");
-        all.add("operation-timeout-ms: 5000");
+        all.add("operation-timeout: 5s");
         all.add("state-dir: \"" + Files.createTempDirectory(directory, "state") + "\"");
         return changed("mount1", all.toArray(String[]::new));
     }

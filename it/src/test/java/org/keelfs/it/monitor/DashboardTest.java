@@ -70,9 +70,9 @@ final class DashboardTest {
                 Cluster.builder()
                         .nodes(NODES)
                         .mounts(2)
-                        .setting("renew-ms", "1000")
-                        .setting("heartbeat-ms", "500")
-                        .setting("segment-mib", "16")
+                        .setting("renew", "1s")
+                        .setting("heartbeat", "500ms")
+                        .setting("segment", "16M")
                         .prepare(directory.resolve("run"));
         writeHistory();
         cluster.up();

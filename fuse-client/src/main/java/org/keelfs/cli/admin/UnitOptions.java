@@ -1,0 +1,41 @@
+package org.keelfs.cli.admin;
+
+import java.time.Duration;
+import org.keelfs.config.Quantity;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Converters for options that take a time or a size above zero, in the units of settings. */
+final class UnitOptions {
+    private UnitOptions() {}
+
+    /** A time such as {@code 30m}. */
+    static final class Time implements ITypeConverter<Duration> {
+        @Override
+        public Duration convert(String text) {
+            return Duration.ofMillis(parse(Quantity.TIME, text, "3650d"));
+        }
+    }
+
+    /** Bytes per second, such as {@code 200M}. */
+    static final class Rate implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return parse(Quantity.SIZE, text, "1T");
+        }
+    }
+
+    /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
+    private static long parse(Quantity quantity, String text, String max) {
+        try {
+            long value = quantity.parse(text);
+            if (value == 0 || value > quantity.parse(max)) {
+                throw new TypeConversionException(
+                        "'%s' must be above 0 and at most %s".formatted(text, max));
+            }
+            return value;
+        } catch (IllegalArgumentException e) {
+            throw new TypeConversionException(e.getMessage());
+        }
+    }
+}
