@@ -18,6 +18,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * @param summary "healthy", or the first problem
  * @param attention all problems
  * @param missing chunks with too few replicas, those with the fewest first
+ * @param sharedHostChunks chunks with several replicas on one host, which healing will move
+ * @param sharedRackChunks the same for one rack
  */
 public record ClusterReport(
         boolean healthy,
@@ -26,6 +28,8 @@ public record ClusterReport(
         List<String> attention,
         long chunks,
         List<Missing> missing,
+        long sharedHostChunks,
+        long sharedRackChunks,
         Healing healing,
         List<Node> nodes,
         long mounts,
@@ -89,6 +93,8 @@ public record ClusterReport(
                 status.getShortChunksList().stream()
                         .map(each -> new Missing(each.getLeft(), each.getOf(), each.getChunks()))
                         .toList(),
+                status.getSharedHostChunks(),
+                status.getSharedRackChunks(),
                 new Healing(
                         status.getHealingPaused(),
                         status.getHealingMs() / 1e3,

@@ -56,8 +56,14 @@ public final class FsckCommand implements Callable<Integer> {
 
     /**
      * @param path empty: of no file
+     * @param onlyVersionsDiffer all replicas are intact, but some have missed writes
      */
-    private record FindingLine(String kind, String path, String detail, boolean repaired) {}
+    private record FindingLine(
+            String kind,
+            String path,
+            String detail,
+            boolean repaired,
+            boolean onlyVersionsDiffer) {}
 
     private record Result(long left, long orphans, List<FindingLine> findings) {}
 
@@ -83,7 +89,8 @@ public final class FsckCommand implements Callable<Integer> {
                                         each.getKind(),
                                         each.getPath(),
                                         each.getDetail(),
-                                        each.getRepaired()));
+                                        each.getRepaired(),
+                                        each.getOnlyVersionsDiffer()));
                     } else {
                         print(each);
                     }

@@ -41,6 +41,9 @@ public final class Cluster implements AutoCloseable {
 
     private static final long PAUSE_NS_MAX = 1_000_000_000;
 
+    /** The limit of {@code up}. With so many racks, each node has its own. */
+    private static final int RACKS_MAX = 99;
+
     private static final String ASSERTIONS = "-ea:org.keelfs...";
 
     /**
@@ -55,7 +58,7 @@ public final class Cluster implements AutoCloseable {
     private final List<String> upArguments;
     private final Map<String, String> environment;
     private final int mounts;
-    private final Thread atExit = new Thread(this::endEverything, "cluster-at-exit");
+    private final Thread atExit;
     private final List<Background> backgrounds = new ArrayList<>();
     private final PortRange ports = PortRange.reserve();
     private boolean closed;
@@ -64,11 +67,20 @@ public final class Cluster implements AutoCloseable {
         this.root = Path.of(System.getProperty("keelfs.root", ".")).toAbsolutePath().normalize();
         this.directory = directory.toAbsolutePath();
         this.mounts = builder.mounts;
+        Runnable beforeExit = builder.beforeExit;
+        this.atExit =
+                new Thread(
+                        () -> {
+                            beforeExit.run();
+                            endEverything();
+                        },
+                        "cluster-at-exit");
         this.upArguments =
                 List.of(
                         "--dir", this.directory.toString(),
                         "--base-port", Integer.toString(ports.first()),
                         "--nodes", Integer.toString(builder.nodes),
+                        "--racks", Integer.toString(builder.racks),
                         "--replicas", Integer.toString(builder.replicas),
                         "--mounts", Integer.toString(builder.mounts));
         this.environment = new TreeMap<>(builder.settings);
@@ -95,9 +107,11 @@ public final class Cluster implements AutoCloseable {
     /** Properties of a cluster. */
     public static final class Builder {
         private int nodes = 3;
+        private int racks = RACKS_MAX;
         private int replicas = 3;
         private int mounts = 1;
         private boolean optimized;
+        private Runnable beforeExit = () -> {};
         private final Map<String, String> settings = new TreeMap<>();
 
         private Builder() {}
@@ -105,6 +119,18 @@ public final class Cluster implements AutoCloseable {
         /** Number of storage nodes. */
         public Builder nodes(int count) {
             nodes = count;
+            return this;
+        }
+
+        /** Racks that the nodes are spread over. By default each node has its own. */
+        public Builder racks(int count) {
+            racks = count;
+            return this;
+        }
+
+        /** Runs when the JVM ends before {@code close}, and before the processes are killed. */
+        public Builder beforeExit(Runnable action) {
+            beforeExit = action;
             return this;
         }
 
@@ -235,10 +261,23 @@ public final class Cluster implements AutoCloseable {
         Files.writeString(config(part), settings);
         ConfigFiles.changePort(config(part), "metrics-port", 0);
         Files.writeString(directory.resolve("pid").resolve(part + ".dir"), point.toString());
-        var command = new ArrayList<>(List.of("setsid"));
-        command.addAll(network.enter());
+        var command = new ArrayList<>(network.enter());
         command.addAll(List.of(root.resolve("scripts/keelfs").toString(), "mount", "main"));
         command.addAll(List.of(point.toString(), "-o", options));
+        startDetached(part, command);
+        await(UP_TIMEOUT, part + " to be mounted", () -> mounted().contains(point));
+        return point;
+    }
+
+    /** Starts one storage node or metadata server that has run before, and does not wait for it. */
+    public void startServer(String part) {
+        String kind = part.startsWith("node") ? "storage-node" : "metadata-server";
+        startDetached(part, List.of(root.resolve("scripts/keelfs").toString(), kind));
+    }
+
+    private void startDetached(String part, List<String> program) {
+        var command = new ArrayList<>(List.of("setsid"));
+        command.addAll(program);
         command.addAll(List.of("--config", config(part).toString()));
         Path log = directory.resolve("log").resolve(part + ".log");
         Shell.bash(
@@ -247,8 +286,6 @@ public final class Cluster implements AutoCloseable {
                         "'%s' >>'%s' 2>&1 </dev/null &".formatted(String.join("' '", command), log),
                         COMMAND_TIMEOUT)
                 .orThrow();
-        await(UP_TIMEOUT, part + " to be mounted", () -> mounted().contains(point));
-        return point;
     }
 
     /** Saves, unmounts and stops everything. */
@@ -448,12 +485,20 @@ public final class Cluster implements AutoCloseable {
         } finally {
             endEverything();
             ports.close();
-            Runtime.getRuntime().removeShutdownHook(atExit);
+            removeExitHook();
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }
         }
         checkInvariants();
+    }
+
+    private void removeExitHook() {
+        try {
+            Runtime.getRuntime().removeShutdownHook(atExit);
+        } catch (IllegalStateException _) {
+            // The JVM is ending, and the hook runs already.
+        }
     }
 
     /** A broken rule is a bug, even if the test did not notice it. */

@@ -34,6 +34,11 @@ public final class Shell {
             return output;
         }
 
+        /** The same result with another name of the command in messages. */
+        public Result named(String name) {
+            return new Result(name, exitCode, output, errors);
+        }
+
         @Override
         public String toString() {
             String how = exitCode == TIMED_OUT ? "timed out" : "ended with " + exitCode;

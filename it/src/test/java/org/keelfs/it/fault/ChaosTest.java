@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -38,6 +39,23 @@ final class ChaosTest {
     void prepare() {
         cluster = Cluster.builder().optimized().prepare(directory.resolve("run"));
         cluster.environment().put("TMPDIR", directory.toString());
+        cluster.environment().put("KEELFS_CHAOS_CLASSPATH", System.getProperty("java.class.path"));
+    }
+
+    @AfterEach
+    void close() {
+        cluster.close();
+    }
+
+    private Shell.Result chaos(String... arguments) {
+        return cluster.script("chaos", List.of(arguments), RUN);
+    }
+
+    /** Runs bash in the temporary directory. The variable {@code chaos} names the script. */
+    private Shell.Result bash(String script) {
+        Path chaos = Path.of(System.getProperty("keelfs.root", "."), "scripts/chaos");
+        String first = "chaos='%s'\n".formatted(chaos.toAbsolutePath());
+        return Shell.bash(directory, cluster.environment(), first + script, RUN);
     }
 
     private void assertNothingIsLeft() throws IOException {
@@ -56,8 +74,15 @@ final class ChaosTest {
 
     @Test
     void nothingIsLostWhileNodesFail() throws IOException {
-        String said = cluster.script("chaos", List.of("--minutes", "1"), RUN).orThrow();
+        String seed = System.getProperty("keelfs.chaos.seed", "");
+        String said =
+                chaos(("--minutes 1" + (seed.isEmpty() ? "" : " --seed " + seed)).split(" "))
+                        .orThrow();
         assertTrue(said.contains("Nothing is lost after "), said);
+        assertTrue(said.matches("(?s).* after [1-9]\\d* faults: [1-9]\\d* files .*"), said);
+        for (String workload : List.of("fio", "git", "sqlite", "log")) {
+            assertTrue(said.matches("(?s).*\n" + workload + " has checked itself [1-9].*"), said);
+        }
         assertNothingIsLeft();
     }
 
@@ -67,10 +92,9 @@ final class ChaosTest {
      */
     @Test
     void aWrongByteEndsTheRun() throws IOException {
-        String root = System.getProperty("keelfs.root", ".");
         String script =
                 """
-                '%s/scripts/chaos' --minutes 5 &
+                "$chaos" --minutes 5 --seed 7 &
                 while kill -0 $! 2>/dev/null; do
                     for file in keelfs-chaos.*/run/mnt1/files/*; do
                         [ ! -f "$file" ] || echo >>"$file" || true
@@ -78,11 +102,44 @@ final class ChaosTest {
                     sleep 1
                 done
                 wait $!
-                """
-                        .formatted(Path.of(root).toAbsolutePath());
-        Shell.Result result = Shell.bash(directory, cluster.environment(), script, RUN);
+                """;
+        Shell.Result result = bash(script);
         assertEquals(1, result.exitCode(), result::toString);
-        assertTrue(result.errors().contains("FAILED: "), result::toString);
+        assertTrue(result.errors().contains("FAILED: files on mount"), result::toString);
+        assertTrue(result.errors().contains(" is not what was written"), result::toString);
+        assertTrue(
+                result.errors().contains("scripts/chaos --minutes 5 --seed 7"), result::toString);
+        assertNothingIsLeft();
+    }
+
+    /** A terminal sends the signal to the whole process group. A node is paused at that moment. */
+    @Test
+    void ctrlCLeavesNothingBehind() throws IOException {
+        String script =
+                """
+                setsid env --default-signal=INT "$chaos" --faults pause --seed 1 &
+                until cat keelfs-chaos.*/run/pid/node*.pid | xargs -I@ cat /proc/@/stat | grep -F ") T "; do
+                    kill -0 $!
+                    sleep 0.2
+                done >/dev/null 2>&1
+                kill -INT -- -$!
+                wait $!
+                """;
+        Shell.Result result = bash(script);
+        assertEquals(130, result.exitCode(), result::toString);
+        assertEquals("chaos: interrupted\n", result.errors());
+        assertNothingIsLeft();
+    }
+
+    @Test
+    void helpNamesTheFaultsAndAWrongArgumentGetsOneLine() throws IOException {
+        String help = chaos("--help").orThrow();
+        assertTrue(help.contains("--seed S") && help.contains("\n  wipe "), help);
+        for (String wrong : List.of("--minutes -1", "--seed", "--faults kill,flood", "now")) {
+            Shell.Result result = chaos(wrong.split(" "));
+            assertEquals(2, result.exitCode(), result::toString);
+            assertTrue(result.errors().matches("chaos: .*--help\\)\n"), result::toString);
+        }
         assertNothingIsLeft();
     }
 }

@@ -13,13 +13,25 @@ import org.keelfs.namespace.RowRepair;
  * @param chunk the chunk, or null
  * @param detail what is wrong, as half a sentence
  * @param repair the change of the tables that repairs it; null when no such change does
+ * @param onlyVersionsDiffer all replicas are intact, but some have other versions of sectors
  */
 record Finding(
         Kind kind,
         @Nullable InodeId inode,
         @Nullable ChunkId chunk,
         String detail,
-        @Nullable RowRepair repair) {
+        @Nullable RowRepair repair,
+        boolean onlyVersionsDiffer) {
+    /** A mistake that is more than a difference between intact replicas. */
+    Finding(
+            Kind kind,
+            @Nullable InodeId inode,
+            @Nullable ChunkId chunk,
+            String detail,
+            @Nullable RowRepair repair) {
+        this(kind, inode, chunk, detail, repair, false);
+    }
+
     /** The kind of mistake. */
     enum Kind {
         /** A name of an inode that does not exist, or is of another type. */

@@ -80,6 +80,7 @@ final class Report implements TableCheck.Steps {
         findings.add(
                 FsckFinding.newBuilder()
                         .setKind(finding.kind().label())
+                        .setOnlyVersionsDiffer(finding.onlyVersionsDiffer())
                         .setPath(cut(path))
                         .setInode(inode == null ? 0 : inode.value())
                         .setChunk(chunk == null ? 0 : chunk.value())

@@ -180,6 +180,7 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
             String name = names.getOrDefault(r.node(), "unknown");
             detail.add("node %d (%s) %s".formatted(r.node().value(), name, r.state().text));
         }
-        return new Finding(kind, row.inode(), row.id(), detail.toString(), null);
+        boolean onlyVersions = kind != Kind.LOST && bad.stream().allMatch(Replica::votes);
+        return new Finding(kind, row.inode(), row.id(), detail.toString(), null, onlyVersions);
     }
 }

@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -96,6 +97,18 @@ final class VerdictTest {
         assertEquals(nodes(1, 2, 3), reseal.to().nodes());
         assertEquals(nodes(1, 2, 3), reseal.whole());
         assertTrue(REPAIR.isPossible(bad(Kind.DIVERGING, has(9, 4), has(9, 5), has(9, 4))));
+    }
+
+    @Test
+    void aFindingSaysWhetherOnlyVersionsDiffer() {
+        assertTrue(onlyVersions(bad(Kind.UNDER_REPLICATED, has(9, 4), has(9, 4), has(8, 3))));
+        assertTrue(onlyVersions(bad(Kind.DIVERGING, has(9, 4), has(9, 5), has(9, 4))));
+        assertFalse(onlyVersions(bad(Kind.DIVERGING, has(9, 5), has(9, 4), is(State.DAMAGED))));
+        assertFalse(onlyVersions(bad(Kind.LOST, has(9, 0), has(9, 0), has(9, 0))));
+    }
+
+    private static boolean onlyVersions(Verdict verdict) {
+        return verdict.finding(Map.of(), "").onlyVersionsDiffer();
     }
 
     private static List<NodeId> badNodes(Verdict verdict) {

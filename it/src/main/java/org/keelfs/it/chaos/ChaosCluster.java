@@ -1,0 +1,261 @@
+package org.keelfs.it.chaos;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.DeserializationFeature;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.awaitility.core.ConditionTimeoutException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.it.cluster.Background;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.Shell;
+import org.keelfs.report.ClusterReport;
+
+/**
+ * The steps that faults are made of. The state of the cluster comes only from exit codes and JSON.
+ * Used by the main thread.
+ */
+final class ChaosCluster {
+    static final List<String> NODES = List.of("node1", "node2", "node3", "node4", "node5");
+    static final int RACKS = 3;
+    static final int MOUNTS = 2;
+
+    /** The cluster is healed in some ten seconds. The rest is for a busy host. */
+    static final Duration STEP_TIMEOUT = Duration.ofSeconds(300);
+
+    /** A missing key is an error: its default value could pass a check. */
+    private static final ObjectMapper JSON =
+            new ObjectMapper()
+                    .enable(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+                    .enable(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES)
+                    .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
+
+    private record FsckFinding(boolean onlyVersionsDiffer) {}
+
+    private record FsckResult(List<FsckFinding> findings) {}
+
+    private final Cluster cluster;
+    private final ChaosWorkers workers;
+    private final long beganNs = System.nanoTime();
+
+    /** Number of nodes that the metadata server should report as up. */
+    private int expectedUp = NODES.size();
+
+    ChaosCluster(Cluster cluster, ChaosWorkers workers) {
+        this.cluster = cluster;
+        this.workers = workers;
+    }
+
+    /** Nodes count as silent after 0.9 s, and as lost after 3 s. */
+    static Cluster.Builder builder() {
+        return Cluster.builder()
+                .nodes(NODES.size())
+                .racks(RACKS)
+                .mounts(MOUNTS)
+                .optimized()
+                .setting("heartbeat-ms", "300")
+                .setting("heal-after-ms", "3000");
+    }
+
+    /** The nodes of a rack, counted from 0. {@code up} deals the nodes to the racks in turn. */
+    static List<String> rack(int index) {
+        return IntStream.range(0, NODES.size())
+                .filter(i -> i % RACKS == index)
+                .mapToObj(NODES::get)
+                .toList();
+    }
+
+    /** Prints an event. */
+    void note(String event) {
+        System.out.println(timed(event));
+    }
+
+    /** An event with the seconds since the start. */
+    String timed(String event) {
+        long seconds = Duration.ofNanos(System.nanoTime() - beganNs).toSeconds();
+        return "%6d s  %s".formatted(seconds, event);
+    }
+
+    /** Lets the workloads run in the present state of the cluster. */
+    void runFor(Duration time) {
+        workers.watch(time);
+    }
+
+    // ---- processes ----
+
+    /** Waits until the server has noticed: otherwise the next step could take a majority. */
+    void kill(List<String> nodes) {
+        nodes.forEach(node -> cluster.kill9(running(node)));
+        expectedUp -= nodes.size();
+        awaitNodes();
+    }
+
+    /** Starts killed nodes, and does not wait for them. */
+    void start(List<String> nodes) {
+        nodes.forEach(cluster::startServer);
+        expectedUp += nodes.size();
+    }
+
+    void restart(String node) {
+        note(node + " is killed and started again");
+        kill(List.of(node));
+        start(List.of(node));
+        awaitNodes();
+    }
+
+    /** Kills the metadata server and starts it, and does not wait for it. */
+    void restartMetadataServer() {
+        cluster.kill9(running("metadata1"));
+        cluster.startServer("metadata1");
+    }
+
+    void pause(String part, Duration time) {
+        cluster.pause(running(part));
+        runFor(time);
+        cluster.resume(running(part));
+    }
+
+    /** Starts a killed node with an empty disk, and waits until its old store is forgotten. */
+    void startEmpty(String node, int oldId) throws IOException {
+        ChaosRun.remove(cluster.data(node));
+        Path config = cluster.config(node);
+        String others = Files.readString(config).replaceAll("(?m)^new-store:.*\n", "");
+        Files.writeString(config, others + "new-store: " + oldId + "\n");
+        start(List.of(node));
+        awaitHealed();
+        var _ =
+                await(
+                        "the old store of " + node + " is not forgotten",
+                        status -> status.nodes().stream().noneMatch(each -> each.id() == oldId));
+    }
+
+    private String running(String part) {
+        if (cluster.pid(part).isEmpty()) {
+            String last = cluster.log(part).lines().reduce("", (_, line) -> line);
+            throw new AssertionError(part + " has ended by itself: " + last);
+        }
+        return part;
+    }
+
+    // ---- commands ----
+
+    /** Starts a drain, and waits until the server knows of it. */
+    Background beginDrain(String node) {
+        Background drain =
+                cluster.background("node", "drain", node, "--dir", cluster.directory().toString());
+        expectedUp--;
+        awaitNodes();
+        return drain;
+    }
+
+    /** Waits until the node is empty, and lets it take chunks again. */
+    void endDrain(String node, Background drain) {
+        // The command ends early if the metadata server is killed.
+        if (drain.join(STEP_TIMEOUT).exitCode() != ExitCode.OK) {
+            admin("node", "drain", node);
+        }
+        admin("node", "drain", "--stop", node);
+        expectedUp++;
+    }
+
+    /** Runs a command of {@code keelfs} that must succeed, and returns its output. */
+    String admin(String... arguments) {
+        Shell.Result result = tryAdmin(arguments);
+        if (result.exitCode() != ExitCode.OK) {
+            throw new AssertionError(result);
+        }
+        return result.output();
+    }
+
+    private Shell.Result tryAdmin(String... arguments) {
+        var all = new ArrayList<>(List.of(arguments));
+        all.addAll(List.of("--dir", cluster.directory().toString()));
+        return cluster.script("keelfs", all, STEP_TIMEOUT)
+                .named("keelfs " + String.join(" ", arguments));
+    }
+
+    /** A replica may have missed the last writes. Any other finding of fsck shows a bug. */
+    void checkWithFsck() {
+        String json = admin("fsck", "--repair", "--json");
+        List<FsckFinding> findings = parse(json, FsckResult.class).findings();
+        if (!findings.stream().allMatch(FsckFinding::onlyVersionsDiffer)) {
+            throw new AssertionError("keelfs fsck has found damage:\n" + json);
+        }
+    }
+
+    // ---- state ----
+
+    /** The ID of a node's present store. */
+    int idOf(String node) {
+        return await("the server does not answer", _ -> true).nodes().stream()
+                .filter(each -> each.name().equals(node))
+                .findAny()
+                .orElseThrow(() -> new AssertionError("the server does not know " + node))
+                .id();
+    }
+
+    /** Waits until the server reports as many nodes as up as there should be. */
+    void awaitNodes() {
+        var _ =
+                await(
+                        "the number of nodes that are up is not " + expectedUp,
+                        this::hasExpectedNodes);
+    }
+
+    /** Also waits until all chunks have all replicas, in as many racks as possible. */
+    void awaitHealed() {
+        var _ =
+                await(
+                        "the cluster is not healed with " + expectedUp + " nodes up",
+                        status ->
+                                hasExpectedNodes(status)
+                                        && status.replicated()
+                                        && status.sharedHostChunks() == 0
+                                        && status.sharedRackChunks() == 0);
+    }
+
+    private boolean hasExpectedNodes(ClusterReport status) {
+        return status.nodes().stream().filter(node -> node.state().equals("up")).count()
+                == expectedUp;
+    }
+
+    /** Returns the first status that meets the condition. A failed workload ends the wait. */
+    private ClusterReport await(String problem, Predicate<ClusterReport> condition) {
+        var last = new AtomicReference<>(new Shell.Result("keelfs status", 0, "", ""));
+        try {
+            Cluster.await(
+                    STEP_TIMEOUT,
+                    "the status",
+                    () -> {
+                        workers.watch(Duration.ZERO);
+                        Shell.Result result = tryAdmin("status", "--json");
+                        last.set(result);
+                        int code = result.exitCode();
+                        return (code == ExitCode.OK || code == ExitCode.UNHEALTHY)
+                                && condition.test(parse(result.output(), ClusterReport.class));
+                    });
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError(
+                    "after %d s, %s:\n%s".formatted(STEP_TIMEOUT.toSeconds(), problem, last), e);
+        }
+        return parse(last.get().output(), ClusterReport.class);
+    }
+
+    private static <T> T parse(String json, Class<T> type) {
+        try {
+            return JSON.readValue(json, type);
+        } catch (JsonProcessingException e) {
+            throw new AssertionError(
+                    "keelfs has printed unexpected JSON: " + e.getOriginalMessage() + "\n" + json,
+                    e);
+        }
+    }
+}

@@ -1,0 +1,142 @@
+package org.keelfs.it.chaos;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Random;
+import org.keelfs.it.cluster.Background;
+
+/**
+ * All faults of a run. A fault begins when all chunks have all replicas. It leaves each chunk a
+ * majority of its replicas, and starts again the processes that it has killed.
+ */
+enum ChaosFault {
+    KILL("a node is killed and started again") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.restart(choice.node());
+        }
+    },
+    PAUSE("a node is paused for up to 8 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            int seconds = 1 + choice.random().nextInt(8);
+            cluster.note("%s is paused for %d s".formatted(choice.node(), seconds));
+            cluster.pause(choice.node(), Duration.ofSeconds(seconds));
+        }
+    },
+    LOSE("a node stays away until its chunks are healed, and another node restarts") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.note(
+                    choice.node() + " is killed, and comes back when its chunks are elsewhere");
+            cluster.kill(List.of(choice.node()));
+            cluster.awaitHealed();
+            cluster.restart(choice.other());
+            cluster.awaitHealed();
+            cluster.start(List.of(choice.node()));
+        }
+    },
+    WIPE("a node comes back with an empty disk") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) throws IOException {
+            cluster.note(choice.node() + " loses its disk");
+            int id = cluster.idOf(choice.node());
+            cluster.kill(List.of(choice.node()));
+            cluster.startEmpty(choice.node(), id);
+        }
+    },
+    DRAIN("a node is drained, and another node restarts") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.note(choice.node() + " is drained");
+            Background drain = cluster.beginDrain(choice.node());
+            cluster.restart(choice.other());
+            cluster.endDrain(choice.node(), drain);
+        }
+    },
+    COPIES("the sources and targets of copies, and the metadata server, are killed in a drain") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.note(
+                    choice.node()
+                            + " is drained slowly, and all others are killed in turn:"
+                            + " source and target of copies, and the server");
+            cluster.admin("heal", "--rate", "1M");
+            Background drain = cluster.beginDrain(choice.node());
+            for (String node : ChaosCluster.NODES) {
+                if (!node.equals(choice.node())) {
+                    cluster.restart(node);
+                }
+            }
+            cluster.restartMetadataServer();
+            cluster.awaitNodes();
+            cluster.admin("heal", "--rate", "64M");
+            cluster.endDrain(choice.node(), drain);
+        }
+    },
+    REPLACE("a node is replaced by another node, and comes back with an empty disk") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) throws IOException {
+            cluster.note(
+                    "%s is replaced by %s, and begins anew"
+                            .formatted(choice.node(), choice.other()));
+            int id = cluster.idOf(choice.node());
+            cluster.admin("node", "replace", choice.node(), choice.other());
+            cluster.kill(List.of(choice.node()));
+            cluster.startEmpty(choice.node(), id);
+        }
+    },
+    RACK("all nodes of a rack stay away until their chunks are healed") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            List<String> rack = ChaosCluster.rack(choice.random().nextInt(ChaosCluster.RACKS));
+            cluster.note("a rack is lost for some time: " + String.join(" ", rack));
+            cluster.kill(rack);
+            cluster.awaitHealed();
+            cluster.start(rack);
+        }
+    },
+    SERVER("the metadata server is killed while the chunks of a lost node are healed") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.note(
+                    "the metadata server is killed while the chunks of %s are healed"
+                            .formatted(choice.node()));
+            cluster.kill(List.of(choice.node()));
+            cluster.runFor(Duration.ofSeconds(choice.random().nextInt(6)));
+            cluster.restartMetadataServer();
+            cluster.awaitHealed();
+            cluster.start(List.of(choice.node()));
+        }
+    };
+
+    /**
+     * What the seed has chosen for one fault.
+     *
+     * @param node the storage node that fails
+     * @param other a different storage node
+     * @param random for all further choices
+     */
+    record Choice(String node, String other, Random random) {}
+
+    private final String help;
+
+    ChaosFault(String help) {
+        this.help = help;
+    }
+
+    /** The name for {@code --faults}. */
+    String label() {
+        return name().toLowerCase(Locale.ROOT);
+    }
+
+    /** The line for {@code --help}. */
+    String help() {
+        return help;
+    }
+
+    /** Causes the fault and ends it. The caller then waits until the cluster is healed. */
+    abstract void inject(ChaosCluster cluster, Choice choice) throws IOException;
+}

@@ -1,0 +1,93 @@
+package org.keelfs.it.chaos;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/** The threads that repeat the rounds of the workloads. Used by the main thread. */
+final class ChaosWorkers {
+    /** A call on a mount ends within 60 s. */
+    static final Duration CALL_TIMEOUT = Duration.ofSeconds(90);
+
+    private record Running(
+            ChaosWorkload workload, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
+
+    private final List<Running> all = new ArrayList<>();
+    private final CountDownLatch stop = new CountDownLatch(1);
+    private final CompletableFuture<Throwable> firstFailure = new CompletableFuture<>();
+
+    /** Starts a thread that does one round, and more until {@link #stop()}. */
+    void start(ChaosWorkload workload, ChaosWorker worker) {
+        var rounds = new AtomicInteger();
+        Runnable repeat =
+                () -> {
+                    try {
+                        do {
+                            workload.round(worker, rounds.incrementAndGet());
+                        } while (!stop.await(workload.pause().toMillis(), TimeUnit.MILLISECONDS));
+                    } catch (AssertionError e) {
+                        firstFailure.complete(e);
+                    } catch (IOException | InterruptedException | RuntimeException | Error e) {
+                        firstFailure.complete(worker.failure(e.toString()));
+                    }
+                };
+        Thread thread = Thread.ofPlatform().name(worker.toString()).start(repeat);
+        all.add(new Running(workload, worker, rounds, thread));
+    }
+
+    /** Waits for this time. Throws as soon as a workload has failed. */
+    void watch(Duration time) {
+        try {
+            Throwable failure = firstFailure.get(time.toMillis(), TimeUnit.MILLISECONDS);
+            throw new AssertionError(failure.getMessage(), failure);
+        } catch (TimeoutException _) {
+            // All workloads are well.
+        } catch (InterruptedException | ExecutionException e) {
+            throw new AssertionError("interrupted", e);
+        }
+    }
+
+    /** Lets each thread finish its round. Throws if a call hangs or a workload has failed. */
+    void stop() throws InterruptedException {
+        stop.countDown();
+        long deadlineNs = System.nanoTime() + CALL_TIMEOUT.toNanos();
+        for (Running each : all) {
+            if (!each.thread().join(Duration.ofNanos(deadlineNs - System.nanoTime()))) {
+                throw each.worker().failure("a call does not end");
+            }
+        }
+        watch(Duration.ZERO);
+    }
+
+    /** Kills the commands that still run, and waits for the threads. */
+    void abort() throws InterruptedException {
+        stop.countDown();
+        all.forEach(each -> each.thread().interrupt());
+        for (Running each : all) {
+            boolean _ = each.thread().join(CALL_TIMEOUT);
+        }
+    }
+
+    /** The number of rounds of a workload on each mount. */
+    List<Integer> rounds(ChaosWorkload workload) {
+        return all.stream()
+                .filter(each -> each.workload().equals(workload))
+                .map(each -> each.rounds().get())
+                .toList();
+    }
+
+    Duration longestCall() {
+        return all.stream()
+                .map(each -> each.worker().longestCall())
+                .max(Comparator.naturalOrder())
+                .orElse(Duration.ZERO);
+    }
+}

@@ -1,0 +1,42 @@
+package org.keelfs.it.chaos;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * A program that uses the file system during the faults, and checks its data. One thread for each
+ * mount calls {@link #round}. A workload reports a loss with an {@link AssertionError}.
+ */
+interface ChaosWorkload {
+    /** The name in messages. */
+    String name();
+
+    /** The directory of the workload in the volume. Workloads may share a directory. */
+    default String directory() {
+        return "verified";
+    }
+
+    /** The pause between two rounds. The servers need the same cores. */
+    default Duration pause() {
+        return Duration.ofSeconds(1);
+    }
+
+    /** Runs once on the first mount, before all rounds. */
+    default void prepare(ChaosWorker worker) throws IOException {}
+
+    /**
+     * Does one piece of work.
+     *
+     * @param round counted from 1 on each mount
+     */
+    void round(ChaosWorker worker, int round) throws IOException;
+
+    /**
+     * Checks at the end that all work is there.
+     *
+     * @param fresh uses a mount that has cached nothing
+     * @param rounds the number of rounds of each mount, at least 1
+     */
+    void check(ChaosWorker fresh, List<Integer> rounds) throws IOException;
+}
