@@ -9,14 +9,11 @@ import org.keelfs.base.Invariant;
  *
  * <pre>
  * INODE inode:8                 ENTRY directory:8 name      POSITION directory:8 position:8
- * XATTR inode:8 name            MAP inode:8 index:4 or :8   CHUNK, GARBAGE chunk:8
+ * XATTR inode:8 name            MAP inode:8 index:8         CHUNK, GARBAGE chunk:8
  * PIN 1 inode:8 session:8 and 2 session:8 inode:8           SESSION session:8
  * REPLY session:8 sequence:8    CLUSTER 1 volume:4, 2 node:4, 3 counter:1, 4 name
- * REMOVAL inode:8               CLUSTER 8 start:8, 9 chunk:8, 10
+ * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
  * </pre>
- *
- * A chunk index below 2^31 takes four bytes, and its first bit is 0. A greater index takes eight
- * bytes with the first bit set. So it comes behind all short ones.
  */
 final class Keys {
     static final byte PIN_BY_INODE = 1;
@@ -25,12 +22,9 @@ final class Keys {
     static final byte NODE = 2;
     static final byte COUNTER = 3;
     static final byte REVOCATION = 4;
-
-    static final byte START = 8;
-    static final byte MISSING = 9;
-    static final byte SECRET = 10;
-
-    private static final long LONG_INDEX = Long.MIN_VALUE;
+    static final byte START = 5;
+    static final byte MISSING = 6;
+    static final byte SECRET = 7;
 
     private Keys() {}
 
@@ -50,18 +44,7 @@ final class Keys {
     /** Key of MAP. The index is not negative. */
     static byte[] ofChunkAt(long inode, long index) {
         Invariant.check(index >= 0, "chunk index %s", index);
-        if (index > Integer.MAX_VALUE) {
-            return of(inode, index | LONG_INDEX);
-        }
-        byte[] key = new byte[12];
-        put(key, 0, inode);
-        putInt(key, 8, (int) index);
-        return key;
-    }
-
-    /** The index in a key of MAP. */
-    static long chunkIndex(byte[] key) {
-        return key.length == 12 ? intAt(key, 8) : longAt(key, 8) & ~LONG_INDEX;
+        return of(inode, index);
     }
 
     static byte[] of(long first, byte[] rest) {

@@ -50,7 +50,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable InodeRow inode(InodeId id) {
         byte[] value = keys.get(Family.INODE, Keys.of(id.value()));
-        return value == null ? null : RowCodec.inode(id, value);
+        return value == null ? null : RowMessages.inode(id, value);
     }
 
     @Override
@@ -60,12 +60,12 @@ public final class StoredTables implements Tables {
                 ALL,
                 Keys.of(id.value() + 1),
                 limit,
-                (key, value) -> RowCodec.inode(new InodeId(Keys.longAt(key, 0)), value));
+                (key, value) -> RowMessages.inode(new InodeId(Keys.longAt(key, 0)), value));
     }
 
     @Override
     public void putInode(InodeRow row) {
-        keys.put(Family.INODE, Keys.of(row.id().value()), RowCodec.encode(row));
+        keys.put(Family.INODE, Keys.of(row.id().value()), RowMessages.encode(row));
     }
 
     @Override
@@ -76,7 +76,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable EntryRow entry(InodeId directory, Name name) {
         byte[] value = keys.get(Family.ENTRY, Keys.of(directory.value(), name.bytes()));
-        return value == null ? null : RowCodec.entryByName(name, value);
+        return value == null ? null : RowMessages.entryByName(name, value);
     }
 
     @Override
@@ -86,7 +86,7 @@ public final class StoredTables implements Tables {
                 Keys.of(directory.value()),
                 Keys.of(directory.value(), position + 1),
                 limit,
-                (key, value) -> RowCodec.entryByPosition(Keys.longAt(key, 8), value));
+                (key, value) -> RowMessages.entryByPosition(Keys.longAt(key, 8), value));
     }
 
     @Override
@@ -94,11 +94,11 @@ public final class StoredTables implements Tables {
         keys.put(
                 Family.ENTRY,
                 Keys.of(directory.value(), row.name().bytes()),
-                RowCodec.encodeByName(row));
+                RowMessages.encodeByName(row));
         keys.put(
                 Family.POSITION,
                 Keys.of(directory.value(), row.position()),
-                RowCodec.encodeByPosition(row));
+                RowMessages.encodeByPosition(row));
     }
 
     @Override
@@ -136,7 +136,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable ChunkMapEntry mapEntryAt(InodeId inode, long index) {
         byte[] value = keys.get(Family.MAP, Keys.ofChunkAt(inode.value(), index));
-        return value == null ? null : RowCodec.mapEntry(index, value);
+        return value == null ? null : RowMessages.mapEntry(index, value);
     }
 
     @Override
@@ -146,12 +146,15 @@ public final class StoredTables implements Tables {
                 Keys.of(inode.value()),
                 Keys.ofChunkAt(inode.value(), firstIndex),
                 limit,
-                (key, value) -> RowCodec.mapEntry(Keys.chunkIndex(key), value));
+                (key, value) -> RowMessages.mapEntry(Keys.longAt(key, 8), value));
     }
 
     @Override
     public void putMapEntry(InodeId inode, ChunkMapEntry entry) {
-        keys.put(Family.MAP, Keys.ofChunkAt(inode.value(), entry.index()), RowCodec.encode(entry));
+        keys.put(
+                Family.MAP,
+                Keys.ofChunkAt(inode.value(), entry.index()),
+                RowMessages.encode(entry));
     }
 
     @Override
@@ -162,7 +165,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable RemovalRow removal(InodeId inode) {
         byte[] value = keys.get(Family.REMOVAL, Keys.of(inode.value()));
-        return value == null ? null : RowCodec.removal(inode, value);
+        return value == null ? null : RowMessages.removal(inode, value);
     }
 
     @Override
@@ -172,12 +175,12 @@ public final class StoredTables implements Tables {
                 ALL,
                 Keys.of(inode.value() + 1),
                 limit,
-                (key, value) -> RowCodec.removal(new InodeId(Keys.longAt(key, 0)), value));
+                (key, value) -> RowMessages.removal(new InodeId(Keys.longAt(key, 0)), value));
     }
 
     @Override
     public void putRemoval(RemovalRow row) {
-        keys.put(Family.REMOVAL, Keys.of(row.inode().value()), RowCodec.encode(row));
+        keys.put(Family.REMOVAL, Keys.of(row.inode().value()), RowMessages.encode(row));
     }
 
     @Override
@@ -188,7 +191,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable ChunkRow chunk(ChunkId id) {
         byte[] value = keys.get(Family.CHUNK, Keys.of(id.value()));
-        return value == null ? null : RowCodec.chunk(id, value);
+        return value == null ? null : RowMessages.chunk(id, value);
     }
 
     @Override
@@ -198,12 +201,12 @@ public final class StoredTables implements Tables {
                 ALL,
                 Keys.of(id + 1),
                 limit,
-                (key, value) -> RowCodec.chunk(new ChunkId(Keys.longAt(key, 0)), value));
+                (key, value) -> RowMessages.chunk(new ChunkId(Keys.longAt(key, 0)), value));
     }
 
     @Override
     public void putChunk(ChunkRow row) {
-        keys.put(Family.CHUNK, Keys.of(row.id().value()), RowCodec.encode(row));
+        keys.put(Family.CHUNK, Keys.of(row.id().value()), RowMessages.encode(row));
     }
 
     @Override
@@ -215,7 +218,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable GarbageRow garbage(ChunkId id) {
         byte[] value = keys.get(Family.GARBAGE, Keys.of(id.value()));
-        return value == null ? null : RowCodec.garbage(id, value);
+        return value == null ? null : RowMessages.garbage(id, value);
     }
 
     @Override
@@ -225,12 +228,12 @@ public final class StoredTables implements Tables {
                 ALL,
                 Keys.of(id + 1),
                 limit,
-                (key, value) -> RowCodec.garbage(new ChunkId(Keys.longAt(key, 0)), value));
+                (key, value) -> RowMessages.garbage(new ChunkId(Keys.longAt(key, 0)), value));
     }
 
     @Override
     public void putGarbage(GarbageRow row) {
-        keys.put(Family.GARBAGE, Keys.of(row.chunk().value()), RowCodec.encode(row));
+        keys.put(Family.GARBAGE, Keys.of(row.chunk().value()), RowMessages.encode(row));
     }
 
     @Override
@@ -298,7 +301,7 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable SessionRow session(SessionId id) {
         byte[] value = keys.get(Family.SESSION, Keys.of(id.value()));
-        return value == null ? null : RowCodec.session(id, value);
+        return value == null ? null : RowMessages.session(id, value);
     }
 
     @Override
@@ -308,12 +311,12 @@ public final class StoredTables implements Tables {
                 ALL,
                 ALL,
                 Integer.MAX_VALUE,
-                (key, value) -> RowCodec.session(new SessionId(Keys.longAt(key, 0)), value));
+                (key, value) -> RowMessages.session(new SessionId(Keys.longAt(key, 0)), value));
     }
 
     @Override
     public void putSession(SessionRow row) {
-        keys.put(Family.SESSION, Keys.of(row.id().value()), RowCodec.encode(row));
+        keys.put(Family.SESSION, Keys.of(row.id().value()), RowMessages.encode(row));
     }
 
     @Override
@@ -355,38 +358,39 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable VolumeRow volume(int id) {
         byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.VOLUME, id));
-        return value == null ? null : RowCodec.volume(id, value);
+        return value == null ? null : RowMessages.volume(id, value);
     }
 
     @Override
     public List<VolumeRow> volumes() {
-        return clusterRows(Keys.VOLUME, (key, value) -> RowCodec.volume(Keys.intAt(key, 1), value));
+        return clusterRows(
+                Keys.VOLUME, (key, value) -> RowMessages.volume(Keys.intAt(key, 1), value));
     }
 
     @Override
     public void putVolume(VolumeRow row) {
-        keys.put(Family.CLUSTER, Keys.of(Keys.VOLUME, row.id()), RowCodec.encode(row));
+        keys.put(Family.CLUSTER, Keys.of(Keys.VOLUME, row.id()), RowMessages.encode(row));
     }
 
     @Override
     public List<NodeRow> nodes() {
         return clusterRows(
-                Keys.NODE, (key, value) -> RowCodec.node(new NodeId(Keys.intAt(key, 1)), value));
+                Keys.NODE, (key, value) -> RowMessages.node(new NodeId(Keys.intAt(key, 1)), value));
     }
 
     @Override
     public void putNode(NodeRow row) {
-        keys.put(Family.CLUSTER, Keys.of(Keys.NODE, row.id().value()), RowCodec.encode(row));
+        keys.put(Family.CLUSTER, Keys.of(Keys.NODE, row.id().value()), RowMessages.encode(row));
     }
 
     @Override
     public List<RevocationRow> revocations() {
-        return clusterRows(Keys.REVOCATION, (_, value) -> RowCodec.revocation(value));
+        return clusterRows(Keys.REVOCATION, (_, value) -> RowMessages.revocation(value));
     }
 
     @Override
     public void putRevocation(RevocationRow row) {
-        keys.put(Family.CLUSTER, Keys.ofRevocation(row.name()), RowCodec.encode(row));
+        keys.put(Family.CLUSTER, Keys.ofRevocation(row.name()), RowMessages.encode(row));
     }
 
     @Override

@@ -218,7 +218,10 @@ final class TestServer implements AutoCloseable {
             var result = SectorResult.newBuilder();
             if (verdict instanceof CapabilityVerdict.Valid valid
                     && valid.capability().getEpoch() == batch.getOps(0).getEpoch()) {
-                promised.add(batch.getOps(0).getEpoch());
+                // Anti-entropy may ask about the chunk too, in its old epoch.
+                if (batch.getOps(0).hasPromise()) {
+                    promised.add(batch.getOps(0).getEpoch());
+                }
                 result.setPromised(Hint.getDefaultInstance());
             } else {
                 result.setCapabilityRefused(2);

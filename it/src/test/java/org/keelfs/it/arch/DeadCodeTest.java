@@ -77,7 +77,7 @@ final class DeadCodeTest {
     private static Stream<JavaClass> product() {
         return CLASSES.stream()
                 .filter(type -> !type.getPackageName().startsWith("org.keelfs.it"))
-                .filter(type -> !type.getPackageName().equals("org.keelfs.wire.proto"))
+                .filter(type -> !type.getPackageName().endsWith(".proto"))
                 .filter(type -> !type.isAnnotation());
     }
 

@@ -13,7 +13,7 @@ import java.nio.file.StandardOpenOption;
  */
 final class StoreFormat {
     /** Raise this number with every change of a table, a key, a row or a recorded answer. */
-    private static final String FORMAT = "2";
+    private static final String FORMAT = "3";
 
     private static final String NAME = "format";
 

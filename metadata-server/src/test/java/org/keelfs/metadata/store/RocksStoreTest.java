@@ -61,6 +61,8 @@ class RocksStoreTest {
     void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs() throws IOException {
         RocksStore.open(directory, StoreBudget.SMALL).close();
         Path format = directory.resolve("format");
+        Files.writeString(format, "2\n");
+        assertRefused("has format 2");
         Files.writeString(format, "99\n");
         assertRefused("has format 99");
         Files.delete(format);
@@ -78,7 +80,7 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only format 2: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only format 3: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertEquals(before, files());
     }
@@ -99,7 +101,7 @@ class RocksStoreTest {
         Name name = Name.of("n" + number);
         var entry = new EntryRow(name, anyInode(), FileType.REGULAR, number);
         var xattr = new XattrRow(name, new byte[random.nextInt(2)]);
-        // Also where the keys of positions change their length.
+        // Also indexes of more than 31 bits.
         var position =
                 new ChunkMapEntry(Integer.MAX_VALUE - 6L + number, new ChunkId(number), number);
         int kind = random.nextInt(6);
