@@ -11,6 +11,9 @@ JVM_ARGS=(--enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=all
 # first count thousands of calls.
 TRAINED_ARGS=(-XX:+UnlockExperimentalVMOptions -XX:+AOTCompileEagerly)
 
+# A JVM that records or makes a cache would warn of each class that it cannot keep, such as those of signed jars.
+TRAINING_ARGS=('-Xlog:aot*=error')
+
 # jvm_part COMMAND: prints the part of Keelfs whose flags a command gets.
 jvm_part() {
     case "$1" in
@@ -57,4 +60,24 @@ jvm_flags() {
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
     JVM_FLAGS+=("${more[@]}")
+}
+
+# jvm_cache CACHE LIB: adds the flags for a start-up cache to JVM_FLAGS, unless the cache is missing or a jar in LIB is
+# newer. The JVM itself ignores a cache that is damaged or made by another JVM, and these flags keep that silent.
+jvm_cache() {
+    local jar
+    [ -s "$1" ] || return 0
+    for jar in "$2"/*.jar; do
+        [ ! "$jar" -nt "$1" ] || return 0
+    done
+    JVM_FLAGS=("${TRAINED_ARGS[@]}" "-XX:AOTCache=$1" -Xlog:disable
+        "-Xlog:all=warning,aot*=off,cds*=off,class+path=off:stderr" "${JVM_FLAGS[@]}")
+}
+
+# sorted_classpath LIB: prints a class path that is the same on every host, as a shipped cache needs it. Java would
+# expand LIB/* in the order of the directory.
+sorted_classpath() {
+    local LC_ALL=C.UTF-8 IFS=:
+    local jars=("$1"/*.jar)
+    printf '%s' "${jars[*]}"
 }

@@ -9,6 +9,9 @@ JDK_MIN=25
 
 KEELFS_LIB="$KEELFS_ROOT/target/dist/lib"
 
+# Set by scripts/package for its training: the directory with the runtime and the jars of the package.
+KEELFS_IMAGE="${KEELFS_IMAGE:-}"
+
 # Caches of scripts/train for the JVMs of this build. Tests have their own in another directory.
 # shellcheck disable=SC2034  # used by the scripts that source this
 KEELFS_AOT="${KEELFS_AOT_DIR:-$KEELFS_ROOT/target/aot}"
@@ -99,7 +102,7 @@ run_maven() {
 # is_built: whether the distribution exists and no source is newer. Tests set KEELFS_CLASSPATH to their
 # own classes instead.
 is_built() {
-    [ -z "${KEELFS_CLASSPATH:-}" ] || return 0
+    [ -z "${KEELFS_CLASSPATH:-}$KEELFS_IMAGE" ] || return 0
     local newest=("$KEELFS_LIB"/keelfs-fuse-client-*.jar)
     [ -e "${newest[0]}" ] && [ -z "$(cd "$KEELFS_ROOT" &&
         find pom.xml {common,storage-node,metadata-server,fuse-client}/{pom.xml,src/main} -newer "${newest[0]}" -print -quit)" ]
@@ -119,7 +122,16 @@ ensure_built() {
 }
 
 # classpath: prints the class path of the JVMs of Keelfs.
-classpath() { printf '%s' "${KEELFS_CLASSPATH:-$KEELFS_LIB/*}"; }
+classpath() {
+    if [ -n "$KEELFS_IMAGE" ]; then
+        sorted_classpath "$KEELFS_IMAGE/lib"
+    else
+        printf '%s' "${KEELFS_CLASSPATH:-$KEELFS_LIB/*}"
+    fi
+}
+
+# java_program: prints the program that runs the JVMs of Keelfs.
+java_program() { if [ -n "$KEELFS_IMAGE" ]; then echo "$KEELFS_IMAGE/runtime/bin/java"; else echo "$JAVA_HOME/bin/java"; fi; }
 
 # is_process PID ARG: whether this process is one of ours and was started with this argument. A process id
 # in an old file may belong to another program now.

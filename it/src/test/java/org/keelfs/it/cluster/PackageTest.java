@@ -1,5 +1,6 @@
 package org.keelfs.it.cluster;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -45,6 +46,31 @@ final class PackageTest {
             done
             if keelfs cluster create --name prod --host 127.0.0.1 --node /var/lib; then exit 1; fi
             mount -t keelfs main /data
+            # Every kind of process starts from its cache. Only root can change a cache.
+            aot=/usr/lib/keelfs/aot
+            grep -q $aot/storage-node.aot /proc/$node_pid/maps
+            grep -q $aot/metadata-server.aot /proc/$server_pid/maps
+            grep -q $aot/mount.aot /proc/$(pgrep -f 'java.* mount main /data')/maps
+            uses_cache() {
+                rm -f /loaded
+                KEELFS_JVM_FLAGS=-Xlog:class+load:file=/loaded keelfs "$@" >/said 2>/errors || exit 1
+                if [ -s /errors ] || grep -i 'aot\\|cds' /said; then cat /errors; exit 1; fi
+                grep -q 'org.keelfs.cli.Keelfs source: shared objects file' /loaded
+            }
+            uses_cache ls
+            uses_cache node list
+            test -z "$(find /usr/lib/keelfs ! -type l \\( ! -user root -o -perm /022 \\))"
+            # A missing, damaged or stale cache is ignored in silence.
+            mv $aot/cli.aot /cli.aot
+            if uses_cache node list; then exit 1; fi
+            head -c 1000000 /cli.aot >$aot/cli.aot
+            if uses_cache node list; then exit 1; fi
+            mv /cli.aot $aot/cli.aot
+            jar=$(echo /usr/lib/keelfs/lib/keelfs-common-*.jar)
+            touch -r $jar /jar-time
+            touch $jar
+            if uses_cache node list; then exit 1; fi
+            touch -r /jar-time $jar
             if mount -t keelfs nothing /mnt; then exit 1; fi
             umount /data
             systemctl start keelfs-mount@srv.service
@@ -128,6 +154,7 @@ final class PackageTest {
             sleep 1
             dpkg -i /keelfs.deb
             keelfs status --wait-nodes 3 --heard --timeout 60
+            grep -q 'aot/metadata-server.aot$' /proc/$(systemctl show --value --property MainPID keelfs-metadata)/maps
             ls -lR /data >/dev/null
             if umount /data; then exit 1; fi
             if dpkg -r keelfs; then exit 1; fi
@@ -139,6 +166,7 @@ final class PackageTest {
             if findmnt /data; then exit 1; fi
             if pgrep java; then exit 1; fi
             dpkg -P keelfs
+            test ! -e /usr/lib/keelfs
             test -s /disk1/keelfs/identity
             test -d /var/lib/keelfs/metadata1
             """;
@@ -166,20 +194,17 @@ final class PackageTest {
         Path project = Path.of(System.getProperty("keelfs.root"));
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
-        String built =
-                Shell.bash(
-                                project,
-                                environment,
-                                "unset KEELFS_CLASSPATH; scripts/package 2>/dev/null",
-                                PREPARE)
-                        .orThrow();
-        Shell.bash(
-                        project,
-                        environment,
-                        "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
-                                .formatted(host),
-                        PREPARE)
-                .orThrow();
+        String debian =
+                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
+                        .formatted(host);
+        String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package";
+        String built;
+        try (var system = new Background(() -> Shell.bash(project, environment, debian, PREPARE))) {
+            built = Shell.bash(project, environment, build, PREPARE).orThrow();
+            system.join(PREPARE).orThrow();
+        }
+        String training = Files.readString(project.resolve("target/package-aot/train.log"));
+        assertFalse(training.contains("[warning]"), training);
         Files.copy(
                 Path.of(built.strip()),
                 host.resolve("keelfs.deb"),
