@@ -95,7 +95,7 @@ const STATES = { up: 'good', silent: 'bad', unreachable: 'bad', 'healing-away': 
 function showNodes(cluster) {
   const healing = cluster.healing;
   $('healing').firstElementChild.textContent = healing.paused ? 'Healing is paused.'
-    : healing.chunksMoving ? `Healing ${plural(healing.chunksMoving, 'chunk')}.` : 'Nothing to heal.';
+    : healing.chunksMoving ? `Healing ${plural(healing.chunksMoving, 'chunk')}.` : 'Healing is idle.';
   const pause = $('pause');
   pause.textContent = healing.paused ? 'Resume healing' : 'Pause healing';
   pause.onclick = () => act(healing.paused ? 'resume-healing' : 'pause-healing', '', healing.paused

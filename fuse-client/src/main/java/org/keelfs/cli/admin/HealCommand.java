@@ -65,7 +65,7 @@ public final class HealCommand implements Callable<Integer> {
                 System.out.println(health.replicas());
                 System.out.printf(
                         "%s; %s (%s) healed, %d in progress, rate limit %s/s per node%n",
-                        status.getHealingMs() == 0 ? "nothing to heal" : health.healing(),
+                        status.getHealingMs() == 0 ? "healing is idle" : health.healing(),
                         Plural.of(status.getHealedChunks(), "chunk"),
                         Units.bytes(status.getHealedBytes()),
                         status.getHealingChunks(),

@@ -19,10 +19,10 @@ public final class Stacks {
     public static Path dump(Cluster cluster) {
         Path logs = cluster.directory().resolve("log");
         Path jcmd = Path.of(System.getProperty("java.home", ""), "bin", "jcmd");
-        for (String part : cluster.parts()) {
-            long pid = cluster.pid(part).orElse(0);
+        for (String process : cluster.parts()) {
+            long pid = cluster.pid(process).orElse(0);
             if (pid != 0) {
-                Path file = logs.resolve(part + ".threads");
+                Path file = logs.resolve(process + ".threads");
                 var _ =
                         Shell.run(
                                 logs,

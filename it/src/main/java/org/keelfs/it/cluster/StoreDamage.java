@@ -89,10 +89,10 @@ public final class StoreDamage {
         }
     }
 
-    /** A metric that a part of the cluster shows now, or -1 if it does not answer. */
-    public static double metric(Cluster cluster, String part, String name) {
+    /** A metric that a process of the cluster shows now, or -1 if it does not answer. */
+    public static double metric(Cluster cluster, String process, String name) {
         try (var client = HttpClient.newHttpClient()) {
-            String port = ConfigFiles.setting(cluster.config(part), "metrics-port");
+            String port = ConfigFiles.setting(cluster.config(process), "metrics-port");
             var request =
                     HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/metrics"));
             String all = client.send(request.build(), HttpResponse.BodyHandlers.ofString()).body();

@@ -47,14 +47,14 @@ final class CommandLineTest {
     }
 
     /** A copy of a configuration with some settings changed. */
-    private Path changed(String part, String... changes) throws IOException {
-        var lines = new ArrayList<>(Files.readAllLines(cluster.config(part)));
+    private Path changed(String process, String... changes) throws IOException {
+        var lines = new ArrayList<>(Files.readAllLines(cluster.config(process)));
         for (String change : changes) {
             String key = change.substring(0, change.indexOf(':') + 1);
             lines.removeIf(line -> line.startsWith(key));
             lines.add(change);
         }
-        return Files.write(Files.createTempFile(directory, part, ".yaml"), lines);
+        return Files.write(Files.createTempFile(directory, process, ".yaml"), lines);
     }
 
     /** One line that a person understands, the right code, no stack trace, nothing left. */
@@ -164,18 +164,19 @@ final class CommandLineTest {
     @Test
     void serversWithUnusableSettingsDoNotStart() throws IOException {
         String foreignKey = "key: \"" + cluster.directory().resolve("pki/client.key") + "\"";
-        Map<String, String> parts = Map.of("storage-node", "node1", "metadata-server", "metadata1");
-        for (var part : parts.entrySet()) {
-            Path port = changed(part.getValue(), "port: 99999");
+        Map<String, String> processes =
+                Map.of("storage-node", "node1", "metadata-server", "metadata1");
+        for (var process : processes.entrySet()) {
+            Path port = changed(process.getValue(), "port: 99999");
             assertRefused(
                     2,
-                    cluster.keelfs(part.getKey(), "--config", port.toString()),
+                    cluster.keelfs(process.getKey(), "--config", port.toString()),
                     port.toString(),
                     "'port'",
                     "65535");
-            Path key = changed(part.getValue(), foreignKey);
+            Path key = changed(process.getValue(), foreignKey);
             assertRefused(
-                    2, cluster.keelfs(part.getKey(), "--config", key.toString()), "client.key");
+                    2, cluster.keelfs(process.getKey(), "--config", key.toString()), "client.key");
         }
     }
 
@@ -190,24 +191,24 @@ final class CommandLineTest {
 
         String pki = cluster.directory().resolve("pki").toString();
         cluster.keelfs("pki", "issue", "--pki", pki, "node1=node", "metadata1=metadata").orThrow();
-        for (String part : List.of("node1", "metadata1", "mount1")) {
-            long process = cluster.pid(part).orElseThrow();
-            Path log = cluster.directory().resolve("log").resolve(part + ".log");
-            Files.move(log, log.resolveSibling(part + ".rotated"));
-            cluster.signal(part, "HUP");
+        for (String process : List.of("node1", "metadata1", "mount1")) {
+            long pid = cluster.pid(process).orElseThrow();
+            Path log = cluster.directory().resolve("log").resolve(process + ".log");
+            Files.move(log, log.resolveSibling(process + ".rotated"));
+            cluster.signal(process, "HUP");
             Cluster.await(
                     Duration.ofSeconds(20),
-                    "the new log of " + part,
-                    () -> Files.exists(log) && cluster.log(part).contains("SIGHUP"));
-            assertEquals(process, cluster.pid(part).orElseThrow());
-            if (!part.equals("mount1")) {
+                    "the new log of " + process,
+                    () -> Files.exists(log) && cluster.log(process).contains("SIGHUP"));
+            assertEquals(pid, cluster.pid(process).orElseThrow());
+            if (!process.equals("mount1")) {
                 String shown =
                         "{ openssl s_client -connect 127.0.0.1:$(sed -n 's/^port: *//p' '%s') </dev/null"
                                 + " 2>/dev/null || true; } | openssl x509 -noout -serial";
                 String issued = "openssl x509 -noout -serial -in '%s/%s.crt'";
                 assertEquals(
-                        cluster.shell(issued.formatted(pki, part), SHELL).orThrow(),
-                        cluster.shell(shown.formatted(cluster.config(part)), SHELL).orThrow());
+                        cluster.shell(issued.formatted(pki, process), SHELL).orThrow(),
+                        cluster.shell(shown.formatted(cluster.config(process)), SHELL).orThrow());
             }
         }
         assertEquals("x\n", cluster.shell("echo x >hup; sync hup; cat hup", SHELL).orThrow());
@@ -569,14 +570,14 @@ final class CommandLineTest {
 
     @Test
     void aServerIdlesWithin250MiB() {
-        for (String part : List.of("metadata1", "node1")) {
-            long mib = cluster.residentMib(part);
-            assertTrue(mib < 250, part + " has " + mib + " MiB resident");
+        for (String process : List.of("metadata1", "node1")) {
+            long mib = cluster.residentMib(process);
+            assertTrue(mib < 250, process + " has " + mib + " MiB resident");
         }
     }
 
     @Test
-    void everyPartServesItsNumbers() throws IOException {
+    void everyProcessServesItsNumbers() throws IOException {
         Files.writeString(cluster.mount().resolve("counted"), "counted");
         assertEquals("counted", Files.readString(cluster.mount().resolve("counted")));
         var expected =
@@ -585,12 +586,12 @@ final class CommandLineTest {
                         "node1", "keelfs_store_chunks",
                         "mount1", "keelfs_quorum_round_seconds_count{kind=\"write\"}");
         for (var entry : expected.entrySet()) {
-            String part = entry.getKey();
+            String process = entry.getKey();
             Cluster.await(
                     SHELL,
-                    "the numbers of " + part,
-                    () -> StoreDamage.metric(cluster, part, entry.getValue()) > 0);
-            assertTrue(StoreDamage.metric(cluster, part, "keelfs_rpc_connections") > 0, part);
+                    "the numbers of " + process,
+                    () -> StoreDamage.metric(cluster, process, entry.getValue()) > 0);
+            assertTrue(StoreDamage.metric(cluster, process, "keelfs_rpc_connections") > 0, process);
         }
     }
 }

@@ -42,14 +42,14 @@ final class FullCachesTest {
     }
 
     @Test
-    void everyPartStaysWithinItsMemory() {
+    void everyProcessStaysWithinItsMemory() {
         Cluster.await(
                 Duration.ofSeconds(30),
                 "a mount below 512 MiB",
                 () -> cluster.residentMib("mount1") < 512);
-        for (String part : new String[] {"metadata1", "node1"}) {
-            long mib = cluster.residentMib(part);
-            assertTrue(mib < 256, part + " has " + mib + " MiB resident");
+        for (String process : new String[] {"metadata1", "node1"}) {
+            long mib = cluster.residentMib(process);
+            assertTrue(mib < 256, process + " has " + mib + " MiB resident");
         }
     }
 

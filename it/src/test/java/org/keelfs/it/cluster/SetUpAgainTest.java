@@ -97,8 +97,8 @@ final class SetUpAgainTest {
         hosts.run(2, "ls").orThrow();
 
         hosts.stop(first);
-        for (String part : List.of("metadata1", "admin", "client")) {
-            expire(1, part);
+        for (String process : List.of("metadata1", "admin", "client")) {
+            expire(1, process);
         }
         create();
         join(hosts.tokens().getFirst());
@@ -108,10 +108,10 @@ final class SetUpAgainTest {
         assertEquals(1, nodes.lines().filter(line -> line.contains("host2-node")).count());
     }
 
-    /** Gives a part a certificate of its name that ended yesterday. */
-    private void expire(int host, String part) throws IOException {
-        Path cert = setting(host, part, "cert");
-        Path key = setting(host, part, "key");
+    /** Gives a process a certificate of its name that ended yesterday. */
+    private void expire(int host, String process) throws IOException {
+        Path cert = setting(host, process, "cert");
+        Path key = setting(host, process, "key");
         Path pki = hosts.home(1).resolve("pki");
         PeerIdentity holder = TlsIdentity.load(pki.resolve("ca.crt"), cert, key).self();
         Instant end = Instant.now().minus(Duration.ofDays(1));
@@ -128,8 +128,8 @@ final class SetUpAgainTest {
         Files.move(pki.resolve(name + ".key"), key, StandardCopyOption.REPLACE_EXISTING);
     }
 
-    private Path setting(int host, String part, String key) throws IOException {
-        return Files.readAllLines(hosts.home(host).resolve("conf/" + part + ".yaml")).stream()
+    private Path setting(int host, String process, String key) throws IOException {
+        return Files.readAllLines(hosts.home(host).resolve("conf/" + process + ".yaml")).stream()
                 .filter(line -> line.startsWith(key + ": "))
                 .map(line -> Path.of(line.substring(key.length() + 2).replace("\"", "")))
                 .findAny()

@@ -63,8 +63,8 @@ final class UpDownTest {
 
     private Map<String, Long> pids() {
         var pids = new TreeMap<String, Long>();
-        for (String part : cluster.parts()) {
-            pids.put(part, cluster.pid(part).orElse(-1));
+        for (String process : cluster.parts()) {
+            pids.put(process, cluster.pid(process).orElse(-1));
         }
         return pids;
     }
@@ -75,10 +75,10 @@ final class UpDownTest {
         assertEquals(
                 List.of("metadata1", "mount1", "mount2", "node1", "node2", "node3"),
                 cluster.parts());
-        pids().forEach((part, pid) -> assertTrue(pid > 0, part));
-        for (String part : cluster.parts()) {
-            assertTrue(Files.exists(dir.resolve("log").resolve(part + ".log")), part);
-            assertTrue(Files.isDirectory(cluster.data(part)), part);
+        pids().forEach((process, pid) -> assertTrue(pid > 0, process));
+        for (String process : cluster.parts()) {
+            assertTrue(Files.exists(dir.resolve("log").resolve(process + ".log")), process);
+            assertTrue(Files.isDirectory(cluster.data(process)), process);
         }
         assertEquals(
                 "rw-------",
@@ -174,8 +174,8 @@ final class UpDownTest {
                                 + "/sums'",
                         SHELL)
                 .orThrow();
-        for (String part : List.of("mount1", "mount2", "node1", "node2", "node3", "metadata1")) {
-            cluster.kill9(part);
+        for (String process : List.of("mount1", "mount2", "node1", "node2", "node3", "metadata1")) {
+            cluster.kill9(process);
         }
         cluster.up();
         cluster.shell(
@@ -190,7 +190,7 @@ final class UpDownTest {
     void downSavesAndStopsEverythingAndUpFindsItAgain() {
         cluster.shell("echo not synced > buffered", SHELL).orThrow();
         cluster.down();
-        pids().forEach((part, pid) -> assertEquals(-1, pid, part));
+        pids().forEach((process, pid) -> assertEquals(-1, pid, process));
         assertEquals(List.of(), cluster.mounted());
         cluster.down();
         cluster.up();
@@ -221,12 +221,12 @@ final class UpDownTest {
         cluster.pause("node1");
         cluster.pause("mount2");
         cluster.tryDown();
-        pids().forEach((part, pid) -> assertEquals(-1, pid, part));
+        pids().forEach((process, pid) -> assertEquals(-1, pid, process));
         assertEquals(List.of(), cluster.mounted());
     }
 
     @Test
-    void aPartStartedByHandIsKnown() {
+    void aProcessStartedByHandIsKnown() {
         long before = cluster.pid("node3").orElseThrow();
         Shell.Result second =
                 cluster.keelfs("storage-node", "--config", cluster.config("node3").toString());
@@ -252,15 +252,15 @@ final class UpDownTest {
     }
 
     private static void assertOrderlyEnd(Cluster ended) {
-        for (String part : ended.parts()) {
+        for (String process : ended.parts()) {
             List<String> warnings =
-                    ended.log(part)
+                    ended.log(process)
                             .lines()
                             .filter(line -> line.matches(".*(WARN|ERROR|\\[warning).*"))
                             // The disk of this host may really be almost full.
                             .filter(line -> !line.matches(".*ALERT.*(almost full|space is free).*"))
                             .toList();
-            assertEquals(List.of(), warnings, part);
+            assertEquals(List.of(), warnings, process);
         }
         // A line begins with its time.
         String node = lastLine(ended, "node1", "node1 stopped");
@@ -268,7 +268,7 @@ final class UpDownTest {
         assertTrue(node.compareTo(server) < 0, () -> node + "\n" + server);
     }
 
-    private static String lastLine(Cluster ended, String part, String end) {
-        return ended.log(part).lines().filter(line -> line.endsWith(end)).toList().getLast();
+    private static String lastLine(Cluster ended, String process, String end) {
+        return ended.log(process).lines().filter(line -> line.endsWith(end)).toList().getLast();
     }
 }

@@ -39,7 +39,7 @@ final class BootTest {
             ca: $PWD/pki/ca.crt
             metrics-port: 0
             END
-            configure() { # PART SETTING...
+            configure() { # PROCESS SETTING...
                 { cat common.yaml; printf '%s\\n' "cert: $PWD/pki/$1.crt" "key: $PWD/pki/$1.key" "${@:2}"; } >$1.yaml
             }
             """;

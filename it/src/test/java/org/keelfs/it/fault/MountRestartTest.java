@@ -22,7 +22,7 @@ import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A mount that was killed comes back to the place it had. */
+/** A mount that was killed comes back with the identity that it had. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.FAULTS)
 final class MountRestartTest {
@@ -36,7 +36,7 @@ final class MountRestartTest {
     static Path directory;
 
     @Test
-    void aKilledMountTakesItsPlaceWithoutWaitingForItsOldLeases() throws IOException {
+    void aKilledMountRestartsWithoutWaitingForItsOldLeases() throws IOException {
         try (Cluster cluster =
                 Cluster.builder().mounts(2).termMs(TERM_MS).start(directory.resolve("run"))) {
             String variables = "A=%s\nB=%s\n".formatted(cluster.mount(1), cluster.mount(2));

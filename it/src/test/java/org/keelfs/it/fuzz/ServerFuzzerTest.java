@@ -273,7 +273,7 @@ final class ServerFuzzerTest {
                         ? null
                         : messages.like(
                                 kind(random.nextInt(100) == 0 ? method(role) : method, "Request"));
-        if (request != null && endsARealPart(method, request)) {
+        if (request != null && endsARealProcess(method, request)) {
             return;
         }
         RpcStatus status = RpcStatus.OK;
@@ -303,7 +303,7 @@ final class ServerFuzzerTest {
     }
 
     /** An administrator may remove a node or revoke a name. The test needs its own ones. */
-    private static boolean endsARealPart(RpcMethod method, Message request) {
+    private static boolean endsARealProcess(RpcMethod method, Message request) {
         return Set.of(RpcMethod.REMOVE_NODE, RpcMethod.CHANGE_NODE, RpcMethod.REVOKE)
                         .contains(method)
                 && request.getAllFields().values().stream()

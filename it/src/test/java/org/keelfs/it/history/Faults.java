@@ -8,7 +8,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Kills and stops parts of a cluster, one at a time, and knows what that may cost. */
+/** Kills and stops processes of a cluster, one at a time, and knows what that may cost. */
 final class Faults {
     private static final Logger LOG = LoggerFactory.getLogger(Faults.class);
 
@@ -64,9 +64,9 @@ final class Faults {
         }
     }
 
-    private void kill(String part) {
-        LOG.info("kill {}", part);
-        cluster.kill9(part);
+    private void kill(String process) {
+        LOG.info("kill {}", process);
+        cluster.kill9(process);
         cluster.up();
     }
 
@@ -76,13 +76,13 @@ final class Faults {
         losses.add(Loss.ofKill(mount, begunNs, System.nanoTime()));
     }
 
-    private long pause(String part, long ms) throws InterruptedException {
-        LOG.info("stop {} for {} ms", part, ms);
-        cluster.pause(part);
+    private long pause(String process, long ms) throws InterruptedException {
+        LOG.info("stop {} for {} ms", process, ms);
+        cluster.pause(process);
         try {
             boolean _ = run.awaitEnd(Duration.ofMillis(ms));
         } finally {
-            cluster.resume(part);
+            cluster.resume(process);
         }
         return System.nanoTime();
     }

@@ -86,7 +86,7 @@ final class HistoryRun implements AutoCloseable {
      * enough calls to mean something.
      */
     void start(String directory, int perMount, long seed, long seconds, String flags) {
-        // Only a part of the steps takes locks, and tests count these too.
+        // Only a process of the steps takes locks, and tests count these too.
         long calls = seconds * (flags.contains("l") ? 6 : 2);
         for (int worker = 1; worker <= mounts * perMount; worker++) {
             int mount = (worker - 1) % mounts + 1;
@@ -187,8 +187,8 @@ final class HistoryRun implements AutoCloseable {
                     .flatMap(log -> log.whole().stream())
                     .sorted(Comparator.comparingLong(RecordedCall::begunNs))
                     .forEach(out::println);
-            for (String part : cluster.parts()) {
-                out.printf("%n==== log of %s ====%n%s", part, cluster.log(part));
+            for (String process : cluster.parts()) {
+                out.printf("%n==== log of %s ====%n%s", process, cluster.log(process));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

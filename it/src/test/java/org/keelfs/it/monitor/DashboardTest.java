@@ -220,7 +220,7 @@ final class DashboardTest {
     }
 
     @Test
-    void theDebugBundleHasAllPartsAndNoSecrets() throws IOException {
+    void theDebugBundleHasAllProcessesAndNoSecrets() throws IOException {
         Path file = directory.resolve("bundle.zip");
         cluster.admin("debug", "collect", file.toString()).orThrow();
         long size = Files.size(file);
@@ -236,14 +236,15 @@ final class DashboardTest {
             }
         }
         assertEquals("", texts.get("missing.txt"));
-        long parts = texts.keySet().stream().filter(name -> name.endsWith("/threads.txt")).count();
-        assertEquals(1 + NODES + 2, parts);
+        long processes =
+                texts.keySet().stream().filter(name -> name.endsWith("/threads.txt")).count();
+        assertEquals(1 + NODES + 2, processes);
         String mount = texts.keySet().stream().filter(n -> n.startsWith("mount-")).findAny().get();
-        String part = mount.substring(0, mount.indexOf('/'));
-        assertTrue(texts.get(part + "/log.txt").contains("mounted on "));
-        assertTrue(texts.get(part + "/threads.txt").contains("virtual"));
-        assertTrue(texts.get(part + "/metrics.txt").contains("keelfs_mount_operation_seconds"));
-        assertTrue(texts.get(part + "/config.txt").contains("dirtyAgeMs="));
+        String process = mount.substring(0, mount.indexOf('/'));
+        assertTrue(texts.get(process + "/log.txt").contains("mounted on "));
+        assertTrue(texts.get(process + "/threads.txt").contains("virtual"));
+        assertTrue(texts.get(process + "/metrics.txt").contains("keelfs_mount_operation_seconds"));
+        assertTrue(texts.get(process + "/config.txt").contains("dirtyAgeMs="));
         Path secrets = cluster.directory().resolve("secret/volume.pass");
         String password = Files.readString(secrets).strip();
         texts.forEach((name, text) -> assertFalse(text.contains(password), name));
