@@ -23,6 +23,7 @@ public interface RpcAuthority {
                                 GET_INODE,
                                 READ_DIRECTORY,
                                 ACQUIRE_LEASE,
+                                ACQUIRE_LEASES,
                                 RETURN_LEASE,
                                 RETURN_LEASES,
                                 LAYOUT,

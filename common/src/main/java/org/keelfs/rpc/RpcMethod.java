@@ -25,6 +25,8 @@ public enum RpcMethod {
     READ_DIRECTORY(8),
     /** AcquireLeaseRequest, AcquireLeaseReply. */
     ACQUIRE_LEASE(9),
+    /** AcquireLeasesRequest, AcquireLeasesReply. */
+    ACQUIRE_LEASES(114),
     /** ReturnLeaseRequest, ReturnLeaseReply. */
     RETURN_LEASE(10),
     /** ReturnLeasesRequest, ReturnLeasesReply. */

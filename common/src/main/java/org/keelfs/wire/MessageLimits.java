@@ -37,7 +37,7 @@ public final class MessageLimits {
     /** Entries of one page of a directory. */
     public static final int ENTRIES_MAX = 4_096;
 
-    /** A page of a directory ends with the entry that reaches this many bytes. */
+    /** A page of a directory, or of grants, ends with the entry that reaches this many bytes. */
     public static final int ENTRIES_BYTES = 1 << 20;
 
     /** Chunks of one CHUNK_REPORT, 9 bytes each; the answer may order each of them dropped. */

@@ -14,6 +14,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.LookupReply;
@@ -94,6 +96,30 @@ final class NeighboursTest {
         var entries = listing.get().getEntriesList();
         var late = entries.stream().filter(entry -> !entry.hasAttributes()).toList();
         assertEquals(List.of(busy.getInode()), late.stream().map(e -> e.getInode()).toList());
+    }
+
+    @Test
+    void aCallForManyLeasesLeavesOutBusyAndUnknownFiles() throws Exception {
+        List<Long> files = lists(0).stream().map(DirectoryEntry::getInode).toList();
+        var request = AcquireLeasesRequest.newBuilder().setSession(b.session).addAllInodes(files);
+        request.addInodes(files.getFirst()).addInodes(999_999);
+        var call =
+                b.askAsync(RpcMethod.ACQUIRE_LEASES, request.build(), AcquireLeasesReply.parser());
+        long busy = a.recalled().getInode();
+        for (int i = 1; i < files.size(); i++) {
+            a.giveBack(a.recalled());
+        }
+        Awaitility.await()
+                .until(
+                        () -> {
+                            var _ = a.renew(true);
+                            return call.isDone();
+                        });
+        var leases = call.get().getGrantsList().stream().map(grant -> grant.getLease()).toList();
+        assertEquals(
+                files.stream().filter(file -> file != busy).toList(),
+                leases.stream().map(lease -> lease.getInode()).toList());
+        assertTrue(leases.stream().allMatch(lease -> lease.getMode() == LeaseMode.WRITE));
     }
 
     /** A writes the file again. */

@@ -1,6 +1,7 @@
 package org.keelfs.client.cache;
 
 import java.util.Collection;
+import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -8,6 +9,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.cache.PrefetchWindow.Need;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -58,10 +60,7 @@ public final class CachedDirectory {
     private int changesUnderWay;
     private @Nullable InodeId parent;
     private boolean dropped;
-    private final Walk walk = new Walk();
-    private final NameWalk lookups = new NameWalk();
-    private final LookWalk looks = new LookWalk();
-    private final LookWalk writes = new LookWalk();
+    private final Map<Need, PrefetchWindow> windows = new EnumMap<>(Need.class);
 
     CachedDirectory(AtomicLong total) {
         this.total = total;
@@ -79,24 +78,9 @@ public final class CachedDirectory {
         return directory;
     }
 
-    /** How programs go through the files of the directory. */
-    public Walk walk() {
-        return walk;
-    }
-
-    /** How programs look up names. */
-    public NameWalk lookups() {
-        return lookups;
-    }
-
-    /** How programs ask for the attributes of the files. */
-    public LookWalk looks() {
-        return looks;
-    }
-
-    /** How programs change or remove the files. */
-    public LookWalk writes() {
-        return writes;
+    /** The window that decides about prefetches in this directory. */
+    public synchronized PrefetchWindow window(Need need) {
+        return windows.computeIfAbsent(need, PrefetchWindow::new);
     }
 
     /** The child; a child with inode 0 for a name known to be absent; null when unknown. */
@@ -120,9 +104,9 @@ public final class CachedDirectory {
         return knownTo;
     }
 
-    /** Number of entries, or 0 when the directory is not complete. */
-    public synchronized int completeSize() {
-        return isComplete() ? byPosition.size() : 0;
+    /** Whether a further entry would push another one out. */
+    public synchronized boolean isFull() {
+        return children.size() >= ENTRIES_MAX;
     }
 
     /** Whether {@link #find} recognises nearly all absent names. */
@@ -299,10 +283,13 @@ public final class CachedDirectory {
                 .toList();
     }
 
-    /** Position of the last entry, or 0 without entries. -1 when the directory is not complete. */
+    /**
+     * Position of the last entry, or 0 without entries. {@link PrefetchWindow#UNLISTED}, a negative
+     * number, when the directory is not complete.
+     */
     public synchronized long lastPosition() {
         if (!isComplete()) {
-            return -1;
+            return PrefetchWindow.UNLISTED;
         }
         return byPosition.isEmpty() ? 0 : byPosition.lastKey();
     }

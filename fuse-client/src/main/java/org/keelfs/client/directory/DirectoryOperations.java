@@ -14,6 +14,7 @@ import org.keelfs.client.cache.CachedDirectory.Listed;
 import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.cache.NameFilter;
+import org.keelfs.client.cache.PrefetchWindow.Batch;
 import org.keelfs.client.inode.DirectoryPage;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -271,31 +272,35 @@ public final class DirectoryOperations {
     }
 
     /**
-     * Caches entries behind a position, with their attributes. Other mounts give back their leases
-     * for that. Waits.
+     * Caches the entries of a batch, with their attributes. Other mounts give back their leases for
+     * that. Waits.
      *
-     * @param entries number of them; each 512 take a call
      * @param mode of the leases on all entries but directories
-     * @return position of the last one
+     * @return position of the last entry
      */
-    long loadBehind(InodeId directory, long position, int entries, LeaseMode mode) {
-        long last = position;
-        for (int left = entries; left > 0; left -= PAGE_ENTRIES) {
-            var request = entriesBehind(directory, last).setAttributes(true).setRecall(true);
-            request.setWrite(mode == LeaseMode.WRITE).setLimit(Math.min(left, PAGE_ENTRIES));
-            List<Listed> listed = fetch(request).entries();
-            last = listed.isEmpty() ? last : listed.getLast().child().position();
-        }
-        return last;
+    long load(InodeId directory, Batch batch, LeaseMode mode) {
+        return lastOf(
+                entriesOf(directory, batch).setRecall(true).setWrite(mode == LeaseMode.WRITE));
     }
 
     /**
-     * Caches entries behind a position, and the attributes that no other mount is changing. Waits.
+     * Caches the entries of a batch, and the attributes that no other mount is changing. Waits.
      *
-     * @param entries number of them, 512 at most
+     * @return position of the last entry
      */
-    void listBehind(InodeId directory, long position, int entries) {
-        var _ = fetch(entriesBehind(directory, position).setAttributes(true).setLimit(entries));
+    long list(InodeId directory, Batch batch) {
+        return lastOf(entriesOf(directory, batch));
+    }
+
+    private static ReadDirectoryRequest.Builder entriesOf(InodeId directory, Batch batch) {
+        return entriesBehind(directory, batch.after())
+                .setLimit(batch.entries())
+                .setAttributes(true);
+    }
+
+    private long lastOf(ReadDirectoryRequest.Builder request) {
+        List<Listed> listed = fetch(request).entries();
+        return listed.isEmpty() ? request.getAfterPosition() : listed.getLast().child().position();
     }
 
     /** Whether this mount can decide changes of the directory itself. */
@@ -315,14 +320,14 @@ public final class DirectoryOperations {
             leases.expectUse(directory, LOAD_NS);
         }
         var _ = reader.xattrs(call, directory);
-        load(directory);
+        loadNames(directory);
     }
 
     /**
      * Reads the names of a directory into the cache; of a large one only the first. A mount that
      * takes time slices with others reads only the names that are new since its last time slice.
      */
-    private void load(InodeId inode) {
+    private void loadNames(InodeId inode) {
         CachedDirectory cached = cache.directory(inode);
         long ticket = cached.ticket();
         boolean known = cached.knowsAbsences() && cached.nextPosition() > 0;

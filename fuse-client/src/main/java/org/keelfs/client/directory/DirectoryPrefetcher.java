@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -14,11 +14,13 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.cache.CachedDirectory;
 import org.keelfs.client.cache.CachedDirectory.Child;
 import org.keelfs.client.cache.CachedInode;
-import org.keelfs.client.cache.LookWalk;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.cache.MetadataCache.LastSeen;
-import org.keelfs.client.cache.NameWalk;
-import org.keelfs.client.cache.Walk;
+import org.keelfs.client.cache.PrefetchWindow;
+import org.keelfs.client.cache.PrefetchWindow.Batch;
+import org.keelfs.client.cache.PrefetchWindow.Need;
+import org.keelfs.client.cache.PrefetchWindow.Trail;
+import org.keelfs.client.cache.PrefetchWindow.Use;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -31,11 +33,9 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /**
- * Gets files before a program asks for them: the bytes of small files, attributes and leases. A
- * program that has used some files of a directory in their order will most likely use the next ones
- * too. The names, places and bytes of many files cost about as many round trips as those of one. A
- * program that has listed a small directory may use its files in any order, for example by name. A
- * program that goes through a tree does in each directory what it did in the last one. Thread-safe.
+ * Gets names, attributes, leases and the bytes of small files before a program asks for them. Many
+ * files cost about as many round trips as one. A {@link PrefetchWindow} for each directory and need
+ * decides; this class reports the misses and fetches the batches. Thread-safe.
  */
 public final class DirectoryPrefetcher {
     /** Larger files are worth a round trip of their own. */
@@ -48,27 +48,10 @@ public final class DirectoryPrefetcher {
     private final InodeReader reader;
     private final DirectoryOperations directories;
     private final Executor workers;
-    private final AtomicLong missedNames = new AtomicLong();
-    private final LastWalk lookups = new LastWalk();
-    private final LastWalk reads = new LastWalk();
-    private final LastWalk changes = new LastWalk();
-
-    /** The last thread that used prefetched files. A race costs a wrong guess at most. */
-    private static final class LastWalk {
-        private static final long NEXT_DIRECTORY_NS = 200_000_000;
-
-        private volatile int thread = -1;
-        private volatile long atNs;
-
-        void onStep(Call call) {
-            thread = call.pid();
-            atNs = System.nanoTime();
-        }
-
-        boolean goesOn(Call call) {
-            return thread == call.pid() && System.nanoTime() - atNs < NEXT_DIRECTORY_NS;
-        }
-    }
+    private final Trail lookups = new Trail();
+    private final Trail looks = new Trail();
+    private final Trail changes = new Trail();
+    private final Trail reads = new Trail();
 
     /**
      * @param workers starts a virtual thread for each task; tasks may wait
@@ -91,7 +74,11 @@ public final class DirectoryPrefetcher {
     }
 
     /** A file in its directory, as far as this mount knows them. */
-    private record Located(InodeId parent, CachedDirectory directory, long position) {}
+    private record Located(InodeId parent, CachedDirectory directory, Child child) {
+        long position() {
+            return child.position();
+        }
+    }
 
     private @Nullable Located located(InodeId inode) {
         LastSeen seen = cache.lastSeen(inode);
@@ -102,7 +89,11 @@ public final class DirectoryPrefetcher {
         Child child = directory.find(seen.name());
         return child == null || child.position() == 0
                 ? null
-                : new Located(seen.parent(), directory, child.position());
+                : new Located(seen.parent(), directory, child);
+    }
+
+    private Use use(Call call, Trail trail, InodeId directory) {
+        return new Use(trail, call.pid(), System.nanoTime(), !leases.isContended(directory));
     }
 
     /**
@@ -114,18 +105,11 @@ public final class DirectoryPrefetcher {
         if (file == null) {
             return;
         }
-        Walk walk = file.directory.walk();
-        if (reads.goesOn(call) && !leases.isContended(file.parent)) {
-            walk.onArrived(file.position);
-        }
-        int files = walk.onRead(file.position);
-        if (walk.isInRow()) {
-            reads.onStep(call);
-        }
-        if (files > 0) {
-            workers.execute(() -> fetch(file.parent, walk, files));
-        } else if (walk.takeAll(file.directory.completeSize())) {
-            workers.execute(() -> fetchAll(file.parent));
+        PrefetchWindow window = file.directory.window(Need.BYTES);
+        Use use = use(call, reads, file.parent);
+        Batch batch = window.onUse(use, file.position(), file.directory.lastPosition());
+        if (batch != null) {
+            workers.execute(() -> fetchBytes(file, window, batch));
         }
     }
 
@@ -135,23 +119,29 @@ public final class DirectoryPrefetcher {
             return;
         }
         CachedDirectory directory = cache.directory(parent);
-        NameWalk walk = directory.lookups();
+        PrefetchWindow window = directory.window(Need.NAME);
         Child known = directory.find(name);
-        if (known == null) {
+        if (known != null) {
+            onHit(use(call, lookups, parent), window, known);
+        } else if (!directory.isFull()) {
             call.beforeWait();
-            int entries = walk.onMissed(missedNames.incrementAndGet(), lookups.goesOn(call));
-            if (entries > 0) {
-                unlessRemoved(() -> directories.listBehind(parent, directory.knownTo(), entries));
+            Batch batch = window.onUnknownName(use(call, lookups, parent), directory.knownTo());
+            if (batch != null) {
+                fetch(window, batch, () -> directories.list(parent, batch));
             }
-        } else if (walk.isListing(missedNames.get()) && known.type() != FileType.DIRECTORY) {
-            // A directory says nothing: each path to a single file leads through some.
-            lookups.onStep(call);
+        }
+    }
+
+    private static void onHit(Use use, PrefetchWindow window, Child entry) {
+        // A directory says nothing: each path to a single file leads through some.
+        if (entry.type() != FileType.DIRECTORY) {
+            window.onHit(use, entry.position());
         }
     }
 
     /** A program removes a directory. If it removes a tree, the next directory follows at once. */
     public void onRemovingDirectory(Call call) {
-        changes.onStep(call);
+        changes.onHit(call.pid(), System.nanoTime());
     }
 
     /**
@@ -159,7 +149,11 @@ public final class DirectoryPrefetcher {
      * rm -r} does. Never waits.
      */
     public boolean goesThroughTree(Call call, InodeId directory) {
-        return changes.goesOn(call) && isComplete(directory) && !leases.isContended(directory);
+        return isChanging(call) && isComplete(directory) && !leases.isContended(directory);
+    }
+
+    private boolean isChanging(Call call) {
+        return changes.carriesCredit(call.pid(), System.nanoTime());
     }
 
     private boolean isComplete(InodeId directory) {
@@ -169,11 +163,21 @@ public final class DirectoryPrefetcher {
 
     /** A program needs the attributes of a file. Waits when it is worth getting many. */
     public void beforeAttributes(Call call, InodeId inode) {
-        Located file = reader.cached(inode) == null ? located(inode) : null;
-        // A change of the file will follow, and gets the next files for writing.
-        if (file != null && !file.directory.writes().expects(file.position)) {
-            lease(call, inode, file, file.directory.looks(), LeaseMode.READ);
+        Located file = located(inode);
+        if (file == null) {
+            return;
         }
+        if (leases.holds(inode, LeaseMode.READ) && cache.inode(inode) != null) {
+            onHit(use(call, looks, file.parent), file.directory.window(Need.READ), file.child);
+        } else if (!isChanging(call) && !isOpenForWriting(inode)) {
+            // A change or an open writer needs WRITE, so READ leases would be wasted there.
+            onMissedLease(call, file, looks, LeaseMode.READ);
+        }
+    }
+
+    private boolean isOpenForWriting(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        return state != null && state.handles.isOpenForWriting();
     }
 
     /** A program changes or removes a file. Waits when it is worth getting many WRITE leases. */
@@ -182,98 +186,65 @@ public final class DirectoryPrefetcher {
         if (file == null) {
             return;
         }
-        LookWalk walk = file.directory.writes();
-        if (!leases.holds(inode, LeaseMode.WRITE)) {
-            if (changes.goesOn(call) && !leases.isContended(file.parent)) {
-                walk.onArrived(file.position);
-            }
-            lease(call, inode, file, walk, LeaseMode.WRITE);
-        } else if (walk.gotAhead(file.position)) {
-            changes.onStep(call);
+        if (leases.holds(inode, LeaseMode.WRITE)) {
+            onHit(use(call, changes, file.parent), file.directory.window(Need.WRITE), file.child);
+        } else {
+            onMissedLease(call, file, changes, LeaseMode.WRITE);
         }
     }
 
-    private void lease(Call call, InodeId inode, Located file, LookWalk walk, LeaseMode mode) {
-        int files = walk.onMissed(file.position);
-        int entries = file.directory.completeSize();
-        if (files == 1 && !walk.wantsAll(entries)) {
-            return;
-        }
+    private void onMissedLease(Call call, Located file, Trail trail, LeaseMode mode) {
+        // First: a call that runs again on another thread must count once.
         call.beforeWait();
-        unlessRemoved(
-                () -> {
-                    long last =
-                            walk.takeAll(entries)
-                                    ? directories.loadBehind(file.parent, 0, entries, mode)
-                                    : directories.loadBehind(
-                                            file.parent, file.position - 1, files, mode);
-                    walk.onAsked(last, leases.covers(inode, mode) && reader.cached(inode) != null);
-                });
+        var window = file.directory.window(mode == LeaseMode.WRITE ? Need.WRITE : Need.READ);
+        Use use = use(call, trail, file.parent);
+        Batch batch = window.onMiss(use, file.position(), file.directory.lastPosition());
+        if (batch != null) {
+            fetch(window, batch, () -> directories.load(file.parent, batch, mode));
+        }
     }
 
     /**
-     * Another mount may have removed the directory. The program's own call decides what that means.
+     * @param listing fetches the batch, and returns its last position
      */
-    private static void unlessRemoved(Runnable listing) {
+    private static void fetch(PrefetchWindow window, Batch batch, LongSupplier listing) {
         try {
-            listing.run();
+            window.onFetched(batch, listing.getAsLong());
         } catch (FsException e) {
+            // Another mount may have removed the directory. The program's own call will see that.
             if (e.errno() != Errno.ESTALE) {
                 throw e;
             }
         }
     }
 
-    private void fetch(InodeId directory, Walk walk, int files) {
-        try {
-            List<Child> next = following(directory, walk.end(), files);
-            if (next.isEmpty()
-                    ? !isComplete(directory)
-                    : reader.cached(next.getFirst().inode()) == null) {
-                var _ = directories.loadBehind(directory, walk.end(), files, LeaseMode.READ);
-                next = following(directory, walk.end(), files);
+    private void fetchBytes(Located from, PrefetchWindow window, Batch batch) {
+        CachedDirectory directory = from.directory;
+        List<Child> files = directory.following(batch.after(), batch.entries());
+        boolean hasAllNames =
+                directory.isComplete()
+                        || (files.size() == batch.entries()
+                                && files.getLast().position() <= directory.knownTo());
+        if (!hasAllNames || files.stream().anyMatch(file -> reader.cached(file.inode()) == null)) {
+            try {
+                var _ = directories.load(from.parent, batch, LeaseMode.READ);
+            } catch (FsException _) {
+                return; // The program will meet the error, if it goes on.
             }
-            if (next.isEmpty()) {
-                walk.onNothing();
-            } else {
-                walk.onBatch(next.getFirst().position(), next.getLast().position());
-                var _ = fetch(next);
-            }
-        } catch (FsException _) {
-            walk.onNothing(); // The program will meet the error, if it goes on.
+            files = directory.following(batch.after(), batch.entries());
+        }
+        if (!files.isEmpty()) {
+            window.onFetched(batch, files.getLast().position());
+            var _ = fetchBytes(files);
         }
     }
 
-    private void fetchAll(InodeId directory) {
-        try {
-            long position = 0;
-            List<Child> next = following(directory, position, Walk.FILES_MAX);
-            while (!next.isEmpty()) {
-                if (next.stream().anyMatch(file -> reader.cached(file.inode()) == null)) {
-                    var _ =
-                            directories.loadBehind(
-                                    directory, position, next.size(), LeaseMode.READ);
-                }
-                var _ = fetch(next).join();
-                position = next.getLast().position();
-                next = following(directory, position, Walk.FILES_MAX);
-            }
-        } catch (FsException _) {
-            // The program will meet the error, if it goes on.
-        }
-    }
-
-    private List<Child> following(InodeId directory, long position, int files) {
-        CachedDirectory cached = cache.directoryIfPresent(directory);
-        return cached == null ? List.of() : cached.following(position, files);
-    }
-
-    private CompletableFuture<?> fetch(List<Child> files) {
+    private CompletableFuture<?> fetchBytes(List<Child> files) {
         Map<InodeId, Long> sizes = new LinkedHashMap<>();
         List<LeaseUse> uses = new ArrayList<>(files.size());
         for (Child file : files) {
             CachedInode known = reader.cached(file.inode());
-            LeaseUse use = known != null && isWanted(known) ? use(file.inode()) : null;
+            LeaseUse use = known != null && isWanted(known) ? useLease(file.inode()) : null;
             if (known != null && use != null) {
                 uses.add(use);
                 sizes.put(file.inode(), known.attributes().size());
@@ -294,7 +265,7 @@ public final class DirectoryPrefetcher {
      * mount's file under WRITE: a wrong guess would take its epoch over, and that costs a synced
      * write.
      */
-    private @Nullable LeaseUse use(InodeId inode) {
+    private @Nullable LeaseUse useLease(InodeId inode) {
         FileState state = states.ifPresent(inode);
         boolean atRest = state == null || (state.isMadeHere() && !state.handles.isOpen());
         return atRest ? leases.tryUse(inode, LeaseMode.READ, false) : null;

@@ -1,7 +1,9 @@
 package org.keelfs.client.inode;
 
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
@@ -40,6 +42,10 @@ public final class Handles {
     static final int PAGES_MAX = 128;
 
     private final ConcurrentHashMap<Long, FileHandle> files = new ConcurrentHashMap<>();
+
+    /** The writable handles, in the order in which they were opened. */
+    private final ConcurrentSkipListMap<Long, InodeId> writable = new ConcurrentSkipListMap<>();
+
     private final ConcurrentHashMap<Long, Long> ends = new ConcurrentHashMap<>();
 
     /** The least recently used page comes first. Guarded by this. */
@@ -50,6 +56,9 @@ public final class Handles {
     public long add(FileHandle handle) {
         long number = next.getAndIncrement();
         files.put(number, handle);
+        if (handle.isWritable()) {
+            writable.put(number, handle.inode);
+        }
         return number;
     }
 
@@ -58,7 +67,19 @@ public final class Handles {
     }
 
     public @Nullable FileHandle removeFile(long number) {
+        writable.remove(number);
         return files.remove(number);
+    }
+
+    /** The first writable handles with a higher number, each with its inode. */
+    public List<Map.Entry<Long, InodeId>> writableAfter(long number, int limit) {
+        return writable.tailMap(number, false).entrySet().stream().limit(limit).toList();
+    }
+
+    /** The highest number of a writable handle, or {@link #NONE}. */
+    public long lastWritable() {
+        Map.Entry<Long, InodeId> last = writable.lastEntry();
+        return last == null ? NONE : last.getKey();
     }
 
     /**

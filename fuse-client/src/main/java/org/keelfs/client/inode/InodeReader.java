@@ -73,6 +73,11 @@ public final class InodeReader {
         return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);
     }
 
+    /** {@link Leases#acquireForWriting}. */
+    void acquireForWriting(List<InodeId> inodes) {
+        leases.acquireForWriting(inodes, this::onAcquired);
+    }
+
     /**
      * A file that is open for writing is used under WRITE only (DESIGN, "Leases"). Under READ a
      * page fault would wait for WRITE with its page locked, and the recall would wait for this

@@ -14,6 +14,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 
 /**
@@ -208,10 +210,58 @@ public final class Leases {
             }
             return use.take();
         } finally {
-            try (LeaseEntry _ = entry.lock()) {
-                entry.acquiring = false;
-                entry.changed.signalAll();
+            endAcquiring(entry);
+        }
+    }
+
+    private static void endAcquiring(LeaseEntry entry) {
+        try (LeaseEntry _ = entry.lock()) {
+            entry.acquiring = false;
+            entry.changed.signalAll();
+        }
+    }
+
+    /**
+     * Asks with one call for WRITE on those inodes that have no lease. The server leaves out busy
+     * ones. Waits.
+     *
+     * <p>Other threads that need one of the leases wait for this call, and do not ask the server. A
+     * request of theirs could queue behind a recall that waits for a page which they keep locked.
+     *
+     * @param learn as for {@link #use}
+     */
+    public void acquireForWriting(List<InodeId> inodes, Consumer<AcquireLeaseReply> learn) {
+        var request = AcquireLeasesRequest.newBuilder();
+        List<LeaseEntry> asked = new ArrayList<>();
+        for (InodeId inode : inodes) {
+            try (LeaseEntry entry = entries.locked(inode)) {
+                if (entry.holder.mode() == LeaseMode.NONE
+                        && !entry.holder.isReturning()
+                        && !entry.acquiring) {
+                    entry.acquiring = true;
+                    asked.add(entry);
+                    request.addInodes(inode.value());
+                }
             }
+        }
+        if (asked.isEmpty()) {
+            return;
+        }
+        try {
+            var _ =
+                    session.call(
+                            RpcMethod.ACQUIRE_LEASES,
+                            id -> request.setSession(id).build(),
+                            AcquireLeasesReply.parser(),
+                            reply -> onGrants(reply, learn));
+        } finally {
+            asked.forEach(Leases::endAcquiring);
+        }
+    }
+
+    private void onGrants(AcquireLeasesReply reply, Consumer<AcquireLeaseReply> learn) {
+        for (AcquireLeaseReply one : reply.getGrantsList()) {
+            onGrant(one.getLease(), () -> learn.accept(one));
         }
     }
 

@@ -26,6 +26,7 @@ import org.keelfs.client.directory.DirectoryPrefetcher;
 import org.keelfs.client.inode.AccessTimes;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
+import org.keelfs.client.inode.HandlePrefetcher;
 import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.Pins;
@@ -84,6 +85,7 @@ public final class Vfs implements FileSystem {
     private final UnlinkRenameOperations removals;
     private final DirectoryOperations directories;
     private final DirectoryPrefetcher ahead;
+    private final HandlePrefetcher handlePrefetcher;
     private final XattrOperations xattrs;
     private final LockOperations locks;
     private final WriteBacks sizes;
@@ -132,6 +134,7 @@ public final class Vfs implements FileSystem {
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader);
         this.kept = new UnlinkGrace(states, pins);
+        this.handlePrefetcher = new HandlePrefetcher(leases, handles, reader);
         this.ahead =
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
@@ -409,6 +412,9 @@ public final class Vfs implements FileSystem {
             boolean killSuidGid,
             boolean fromPageCache) {
         attributes.truncateBarrier.onCall(call, in(inode));
+        if (!fromPageCache) {
+            handlePrefetcher.beforeWrite(call, in(inode), handle);
+        }
         // Write the part that fits below the maximum size, as other file systems do.
         boolean append = (flags & OpenFlags.APPEND) != 0 && !fromPageCache;
         long room = FileSize.MAX_BYTES - offset;

@@ -6,11 +6,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -284,6 +286,40 @@ final class RoundTripsTest {
         calls = callsForEach(2, "rm -r theirs");
         assertTrue(calls < OTHERS, calls + " calls for each removal");
         cluster.shell("[ ! -e theirs ]", SHELL).orThrow();
+    }
+
+    /**
+     * As a server with many logs does after du(1) on another host. One by one, each takes a call.
+     */
+    @Test
+    void openFilesGetTheirLeasesBackTogether() throws IOException {
+        List<FileChannel> logs = new ArrayList<>();
+        try {
+            for (int i = 0; i < 200; i++) {
+                Path parent = Files.createDirectories(cluster.mount(1).resolve("logs/" + i % 20));
+                Path log = parent.resolve("" + i);
+                logs.add(
+                        FileChannel.open(
+                                log, StandardOpenOption.CREATE, StandardOpenOption.APPEND));
+            }
+            appendLine(logs);
+            double _ = callsForEach(2, "du -s logs");
+            double before = sum("keelfs_rpc_calls_total", "mount1");
+            appendLine(logs);
+            double calls = (sum("keelfs_rpc_calls_total", "mount1") - before) / 200;
+            assertTrue(calls < OTHERS, calls + " calls for each append");
+            double _ = callsForEach(2, "[ $(cat logs/*/* | grep -cx line) = 400 ]");
+        } finally {
+            for (FileChannel log : logs) {
+                log.close();
+            }
+        }
+    }
+
+    private static void appendLine(List<FileChannel> logs) throws IOException {
+        for (FileChannel log : logs) {
+            assertEquals(5, log.write(StandardCharsets.US_ASCII.encode("line\n")));
+        }
     }
 
     /** As rsync --delete does. One by one, each file takes two calls. */

@@ -16,6 +16,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
@@ -52,6 +53,12 @@ public record MountService(
         routes.add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.parser(), sessions::close);
         routes.add(RpcMethod.SYNC, SyncRequest.parser(), submits::sync);
         routes.add(RpcMethod.ACQUIRE_LEASE, AcquireLeaseRequest.parser(), this::acquire);
+        add(
+                routes,
+                RpcMethod.ACQUIRE_LEASES,
+                AcquireLeasesRequest.parser(),
+                AcquireLeasesRequest::getSession,
+                reads::acquireMany);
         add(
                 routes,
                 RpcMethod.SUBMIT,

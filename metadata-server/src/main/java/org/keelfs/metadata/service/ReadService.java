@@ -27,6 +27,8 @@ import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.GetInodeReply;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
@@ -42,8 +44,8 @@ import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
  * to the service's executor.
  */
 public final class ReadService {
-    /** A listing waits this long for the leases of its files. */
-    private static final long LISTING_NS = 1_000_000_000L;
+    /** A call for many leases waits this long for busy files. */
+    private static final long BATCH_NS = 1_000_000_000L;
 
     private final MetadataLog log;
     private final LeaseDriver leases;
@@ -188,7 +190,7 @@ public final class ReadService {
                 .build();
     }
 
-    // ---- GET_INODE, ACQUIRE_LEASE ----
+    // ---- GET_INODE, ACQUIRE_LEASE, ACQUIRE_LEASES ----
 
     void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
         leases.requireRoom();
@@ -255,6 +257,39 @@ public final class ReadService {
         }
     }
 
+    /** Grants WRITE on many files of the session's volume. Leaves out the busy ones. */
+    void acquireMany(RpcRequest rpc, Session session, AcquireLeasesRequest request) {
+        leases.requireRoom();
+        List<InodeId> inodes =
+                request.getInodesList().stream()
+                        .distinct()
+                        .map(InodeId::new)
+                        .filter(id -> exists(session, id))
+                        .toList();
+        List<LeaseNeed> needs = inodes.stream().map(LeaseNeed::write).toList();
+        leases.request(
+                session.id(),
+                needs,
+                new BatchWaiter(rpc, session, () -> rpc.reply(grants(session, inodes))));
+    }
+
+    private AcquireLeasesReply grants(Session session, List<InodeId> inodes) {
+        var reply = AcquireLeasesReply.newBuilder();
+        int bytes = 0;
+        for (InodeId id : inodes) {
+            LeaseState lease = leases.tryGrant(session.id(), id, LeaseMode.WRITE);
+            AcquireLeaseReply grant = lease == null ? staleLease() : acquireReply(session, lease);
+            if (grant.getErrno() == 0) {
+                reply.addGrants(grant);
+                bytes += grant.getSerializedSize();
+            }
+            if (bytes >= MessageLimits.ENTRIES_BYTES) {
+                break;
+            }
+        }
+        return reply.build();
+    }
+
     private static AcquireLeaseReply staleLease() {
         return AcquireLeaseReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
     }
@@ -319,7 +354,9 @@ public final class ReadService {
                         .map(entry -> need(request, entry))
                         .distinct()
                         .toList();
-        leases.request(session.id(), needs, new Listing(rpc, session, request));
+        Runnable answer =
+                () -> rpc.reply(page(session, request, leases.held(session.id(), directory)));
+        leases.request(session.id(), needs, new BatchWaiter(rpc, session, answer));
     }
 
     private static LeaseNeed need(ReadDirectoryRequest request, EntryRow entry) {
@@ -327,30 +364,25 @@ public final class ReadService {
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
     }
 
-    /** Waits for the leases of a page. One busy file must not hold up all the others. */
-    private final class Listing implements LeaseDriver.CallWaiter {
+    /** Waits for the leases of many files. One busy file must not hold up all the others. */
+    private final class BatchWaiter implements LeaseDriver.CallWaiter {
         private final RpcRequest rpc;
         private final Session session;
-        private final ReadDirectoryRequest request;
+        private final Runnable answer;
 
         /** End of the wait; 0: not known yet. */
         private long untilNs;
 
-        Listing(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
+        BatchWaiter(RpcRequest rpc, Session session, Runnable answer) {
             this.rpc = rpc;
             this.session = session;
-            this.request = request;
+            this.answer = answer;
         }
 
         @Override
         public void granted(long token, List<LeaseState> states) {
             states.forEach(state -> dropIfGone(session, state));
-            answer();
-        }
-
-        private void answer() {
-            LeaseState lease = leases.held(session.id(), new InodeId(request.getInode()));
-            guarded(rpc, () -> rpc.reply(page(session, request, lease)));
+            guarded(rpc, answer);
         }
 
         @Override
@@ -365,13 +397,13 @@ public final class ReadService {
 
         @Override
         public boolean isOver(long nowNs) {
-            untilNs = untilNs == 0 ? nowNs + LISTING_NS : untilNs;
+            untilNs = untilNs == 0 ? nowNs + BATCH_NS : untilNs;
             return nowNs - untilNs >= 0 || LeaseDriver.CallWaiter.super.isOver(nowNs);
         }
 
         @Override
         public void expired() {
-            answer();
+            guarded(rpc, answer);
         }
     }
 
