@@ -139,11 +139,3 @@ is_process() {
     local line="/proc/${1:-none}/cmdline"
     grep -qszxF -e "$KEELFS_MAIN" -e "$KEELFS_ROOT/scripts/keelfs" "$line" && grep -qszxF -e "$2" "$line"
 }
-
-# part_pid DIR NAME: prints the process id of a running part. Fails when it does not run.
-part_pid() {
-    local pid=""
-    { read -r pid <"$1/pid/$2.pid"; } 2>/dev/null || true
-    is_process "$pid" "$1/conf/$2.yaml" || return 1
-    printf '%s' "$pid"
-}
