@@ -18,7 +18,7 @@ public enum Quantity {
                     new Unit("h", 3_600_000),
                     new Unit("d", 86_400_000))),
 
-    /** In bytes. The units are powers of 1,024, and may be in lower case. */
+    /** In bytes. The units are powers of 1,024, in any case. {@code MiB} is {@code M}. */
     SIZE(
             "size",
             "512B, 64K, 200M, 1G or 2T",
@@ -51,8 +51,8 @@ public enum Quantity {
      * @throws IllegalArgumentException with a message for the user
      */
     public long parse(String text) {
-        Matcher match =
-                NUMBER_AND_UNIT.matcher(this == SIZE ? text.toUpperCase(Locale.ROOT) : text);
+        String size = text.toUpperCase(Locale.ROOT).replaceFirst("(?<=[KMGT])IB$", "");
+        Matcher match = NUMBER_AND_UNIT.matcher(this == SIZE ? size : text);
         if (match.matches()) {
             for (Unit unit : units) {
                 if (unit.symbol.equals(match.group(2))) {

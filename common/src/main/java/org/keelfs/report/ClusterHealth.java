@@ -88,9 +88,9 @@ public record ClusterHealth(StatusReply status) {
         var missing = new StringJoiner(", ");
         for (ShortChunks each : status.getShortChunksList()) {
             missing.add(
-                    "%,d of %s %s %d of %s"
+                    "%s%s %s %d of %s"
                             .formatted(
-                                    each.getChunks(),
+                                    chunks == 1 ? "" : "%,d of ".formatted(each.getChunks()),
                                     Plural.of(chunks, "chunk"),
                                     Plural.form(each.getChunks(), "has", "have"),
                                     each.getLeft(),
@@ -228,7 +228,7 @@ public record ClusterHealth(StatusReply status) {
                 || node.getState() == NodeState.HEALING_AWAY
                 || drainedAndOff) {
             String text =
-                    "%s is silent for %s: start it, or %s"
+                    "%s has been silent for %s: start it, or %s"
                             .formatted(
                                     name,
                                     Units.time(Duration.ofMillis(node.getSilentMs())),

@@ -100,7 +100,7 @@ final class ClusterHealthTest {
                         "node 4 (n4) is almost full: add a node or a disk",
                         "node 4 (n4) has a bad disk, which returned 12 errors: replace it when the"
                                 + " node is empty",
-                        "node 4 (n4) is silent for 3 min: start it, or replace its disk",
+                        "node 4 (n4) has been silent for 3 min: start it, or replace its disk",
                         "7 chunks have several replicas in one rack: they move when others have"
                                 + " room"),
                 health().attention());
@@ -134,7 +134,7 @@ final class ClusterHealthTest {
                 List.of(
                         "1 chunk was not found after the restore: keelfs fsck names the files",
                         "1 sector of 4 KiB has no good copy: keelfs fsck names the files and ranges",
-                        "1 of 1 chunk has 2 of 3 replicas, healing has not begun",
+                        "1 chunk has 2 of 3 replicas, healing has not begun",
                         "node 1 (n) had 1 disk error: look at its disk",
                         "1 chunk has several replicas in one rack: they move when others have room"),
                 health().attention());

@@ -28,7 +28,7 @@ import picocli.CommandLine.ParseResult;
             "3:stopped, but data of the files it names could not be saved",
             "4:no such file, directory or volume",
             "5:refused: wrong password or certificate, no permission",
-            "6:in use: port, mount point, store or name",
+            "6:in use: port, mount point, store, name or node",
             "7:the servers do not answer",
             "8:the cluster is not healthy, or fsck has left a problem"
         })

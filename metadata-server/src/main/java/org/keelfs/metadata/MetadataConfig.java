@@ -130,7 +130,7 @@ public record MetadataConfig(
                         max = 1 << 30)
                 int storeReserveMib,
         @Setting(
-                        doc = "Threads that move bytes on the network; 0: 1 or 2, by processors",
+                        doc = "Network I/O threads; 0: 1 or 2, by processors",
                         value = "0",
                         max = 256)
                 int eventLoops) {

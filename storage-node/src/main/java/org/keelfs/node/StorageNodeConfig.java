@@ -45,7 +45,7 @@ public record StorageNodeConfig(
                         min = -1,
                         max = 65_535)
                 int metricsPort,
-        @Setting(doc = "Threads that move bytes on the network", value = "2", min = 1, max = 256)
+        @Setting(doc = "Network I/O threads", value = "2", min = 1, max = 256)
                 int eventLoops,
         @Setting(doc = "Threads that read long runs from the log", value = "2", min = 1, max = 256)
                 int readThreads,

@@ -12,6 +12,7 @@ final class UnitOptionsTest {
     @Test
     void readsRatesAndTimes() {
         assertEquals(200L << 20, new UnitOptions.Rate().convert("200M"));
+        assertEquals(200L << 20, new UnitOptions.Rate().convert("200MiB"));
         assertEquals(1_500, new UnitOptions.Rate().convert("1500B"));
         assertEquals(Duration.ofMinutes(90), new UnitOptions.Time().convert("90m"));
         for (String wrong :

@@ -204,7 +204,7 @@ public final class NodeOrders {
                         .collect(Collectors.joining(", "));
         String why =
                 (absent.isEmpty() ? "" : " (not answering or under maintenance: " + absent + ")")
-                        + "; --force does it nevertheless";
+                        + "; use --force to override";
         var loss = census.lossOf(leaving.id(), staying);
         if (loss.withoutMajority() > 0) {
             throw new FsException(
