@@ -129,10 +129,7 @@ public record MetadataConfig(
                         value = "256M",
                         max = 1 << 30)
                 int storeReserveMib,
-        @Setting(
-                        doc = "Network I/O threads; 0: 1 or 2, by processors",
-                        value = "0",
-                        max = 256)
+        @Setting(doc = "Network I/O threads; 0: 1 or 2, by processors", value = "0", max = 256)
                 int eventLoops) {
     public MetadataConfig {
         if (joinPort != 0 && (authority.toString().isEmpty() || port == 0)) {

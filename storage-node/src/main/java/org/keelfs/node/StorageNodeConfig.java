@@ -45,8 +45,7 @@ public record StorageNodeConfig(
                         min = -1,
                         max = 65_535)
                 int metricsPort,
-        @Setting(doc = "Network I/O threads", value = "2", min = 1, max = 256)
-                int eventLoops,
+        @Setting(doc = "Network I/O threads", value = "2", min = 1, max = 256) int eventLoops,
         @Setting(doc = "Threads that read long runs from the log", value = "2", min = 1, max = 256)
                 int readThreads,
         @Setting(doc = "Memory for replies with sectors", value = "32M", min = 4, max = 65_536)

@@ -130,7 +130,7 @@ public record ConfigFiles(InstallPaths paths) {
             }
         }
         String permissions = PosixFilePermissions.toString(Files.getPosixFilePermissions(file));
-        AtomicFile.write(file, changed.getBytes(StandardCharsets.UTF_8), permissions);
+        AtomicFile.write(file.toRealPath(), changed.getBytes(StandardCharsets.UTF_8), permissions);
     }
 
     /** The YAML parser counts code points, not chars. */

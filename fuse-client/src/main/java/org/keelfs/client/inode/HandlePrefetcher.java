@@ -1,5 +1,6 @@
 package org.keelfs.client.inode;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import org.keelfs.client.api.Call;
@@ -32,7 +33,12 @@ public final class HandlePrefetcher {
 
     /** A program writes through a handle. Waits when it is worth getting many leases. */
     public void beforeWrite(Call call, InodeId inode, long handle) {
-        if (leases.holds(inode, LeaseMode.WRITE) || handles.file(handle) == null) {
+        Handles.FileHandle written = handles.file(handle);
+        if (written == null) {
+            return;
+        }
+        if (leases.holds(inode, LeaseMode.WRITE)) {
+            written.prefetchUnused = false;
             return;
         }
         call.beforeWait();
@@ -42,7 +48,24 @@ public final class HandlePrefetcher {
                 batch == null ? List.of() : handles.writableAfter(batch.after(), batch.entries());
         if (batch != null && !next.isEmpty()) {
             window.onFetched(batch, next.getLast().getKey());
-            reader.acquireForWriting(next.stream().map(Map.Entry::getValue).toList());
+            List<InodeId> wanted = takeWanted(next);
+            if (!wanted.isEmpty()) {
+                reader.acquireForWriting(wanted);
+            }
         }
+        written.prefetchUnused = false;
+    }
+
+    /** A wrong guess is not repeated: another mount may be the writer of that file. */
+    private List<InodeId> takeWanted(List<Map.Entry<Long, InodeId>> batch) {
+        List<InodeId> wanted = new ArrayList<>();
+        for (Map.Entry<Long, InodeId> each : batch) {
+            Handles.FileHandle open = handles.file(each.getKey());
+            if (open != null && !open.prefetchUnused) {
+                open.prefetchUnused = true;
+                wanted.add(open.inode);
+            }
+        }
+        return wanted;
     }
 }

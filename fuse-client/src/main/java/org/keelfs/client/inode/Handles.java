@@ -23,6 +23,9 @@ public final class Handles {
         /** Guarded by the lock of the inode's FileState. */
         public int errorsSeen;
 
+        /** Whether its lease was prefetched, and no write has come through it since. */
+        volatile boolean prefetchUnused;
+
         public FileHandle(InodeId inode, int flags, boolean cached, int errorsSeen) {
             this.inode = inode;
             this.flags = flags;

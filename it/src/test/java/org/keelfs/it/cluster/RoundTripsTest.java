@@ -316,6 +316,37 @@ final class RoundTripsTest {
         }
     }
 
+    /** Both mounts have all files open, and each one writes its own half. */
+    @Test
+    void mountsDoNotFightOverOpenFilesThatOnlyOneWrites() throws IOException {
+        List<FileChannel> all = new ArrayList<>();
+        List<List<FileChannel>> halves = List.of(new ArrayList<>(), new ArrayList<>());
+        try {
+            for (int i = 0; i < 80; i++) {
+                for (int mount = 0; mount < 2; mount++) {
+                    Path log = cluster.mount(mount + 1).resolve("half" + i);
+                    all.add(
+                            FileChannel.open(
+                                    log, StandardOpenOption.CREATE, StandardOpenOption.APPEND));
+                    if (i % 2 == mount) {
+                        halves.get(mount).add(all.getLast());
+                    }
+                }
+            }
+            double before = 0;
+            for (int round = 0; round < 8; round++) {
+                before = sum("keelfs_metadata_recalls_total", "metadata1");
+                appendLine(halves.get(0));
+                appendLine(halves.get(1));
+            }
+            assertEquals(before, sum("keelfs_metadata_recalls_total", "metadata1"), "recalls");
+        } finally {
+            for (FileChannel log : all) {
+                log.close();
+            }
+        }
+    }
+
     private static void appendLine(List<FileChannel> logs) throws IOException {
         for (FileChannel log : logs) {
             assertEquals(5, log.write(StandardCharsets.US_ASCII.encode("line\n")));
