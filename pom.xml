@@ -45,6 +45,7 @@
     <nullaway.version>0.14.2</nullaway.version>
     <picocli.version>4.7.7</picocli.version>
     <protobuf.version>4.36.1</protobuf.version>
+    <ratis.version>3.3.0</ratis.version>
     <rocksdb.version>11.8.1</rocksdb.version>
     <selenium.version>4.53.0</selenium.version>
     <slf4j.version>2.0.19</slf4j.version>
@@ -171,6 +172,16 @@
         <groupId>com.google.errorprone</groupId>
         <artifactId>error_prone_annotations</artifactId>
         <version>${errorprone.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-server</artifactId>
+        <version>${ratis.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.ratis</groupId>
+        <artifactId>ratis-metrics-default</artifactId>
+        <version>${ratis.version}</version>
       </dependency>
       <dependency>
         <groupId>org.rocksdb</groupId>

@@ -41,12 +41,18 @@ public interface RpcAuthority {
                                 REVOKE,
                                 CERTIFICATES,
                                 DASHBOARD,
+                                REMOVE_MEMBER,
                                 DIAGNOSE ->
                                 role == Role.ADMIN;
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
                         case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
-                        case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK -> false;
+                        case FIND_LEADER -> true;
+                        case ADD_MEMBER -> role == Role.METADATA;
+                        case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, RAFT -> false;
                     };
+
+    /** Rules of the Raft port of a metadata server. */
+    RpcAuthority RAFT_PORT = (role, method) -> role == Role.METADATA && method == RpcMethod.RAFT;
 
     /** Rules of a storage node. The metadata server sends SECTORS too: the promises of fencing. */
     RpcAuthority STORAGE_NODE =

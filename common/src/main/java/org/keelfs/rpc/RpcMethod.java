@@ -82,7 +82,15 @@ public enum RpcMethod {
     /** Admin: DashboardRequest, DashboardReply. */
     DASHBOARD(111),
     /** Admin to server and node, server to client: DiagnoseRequest, DiagnoseReply. */
-    DIAGNOSE(112);
+    DIAGNOSE(112),
+    /** Every role to any metadata server: FindLeaderRequest, FindLeaderReply. */
+    FIND_LEADER(120),
+    /** New metadata server to the leader: AddMemberRequest, AddMemberReply. */
+    ADD_MEMBER(121),
+    /** Admin: RemoveMemberRequest, RemoveMemberReply. */
+    REMOVE_MEMBER(122),
+    /** Between metadata servers, at their Raft ports: RaftRequest, RaftReply. */
+    RAFT(123);
 
     private static final @Nullable RpcMethod[] BY_NUMBER = byNumber();
 

@@ -22,5 +22,7 @@ public enum RpcStatus {
     /** The capability has expired or its key is gone. Get a new one and send the call again. */
     CAPABILITY_EXPIRED,
     /** A bug or a dead store at the peer. Its log says more. */
-    FAILED
+    FAILED,
+    /** This metadata server does not lead now. The peer did nothing. */
+    NOT_LEADER
 }

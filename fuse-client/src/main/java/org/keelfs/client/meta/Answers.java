@@ -90,7 +90,7 @@ final class Answers {
     /** Whether a call that ended like this may be repeated. */
     static boolean isRetryable(RpcStatus status) {
         return switch (status) {
-            case UNREACHABLE, BUSY, DEADLINE, CANCELLED -> true;
+            case UNREACHABLE, BUSY, DEADLINE, CANCELLED, NOT_LEADER -> true;
             case OK, REFUSED, SESSION_GONE, CAPABILITY_EXPIRED, FAILED -> false;
         };
     }
