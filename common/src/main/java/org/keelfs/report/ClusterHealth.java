@@ -1,15 +1,17 @@
 package org.keelfs.report;
 
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.StringJoiner;
 import org.keelfs.base.Plural;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
 
 /**
  * The state of the cluster in words. One list of problems feeds {@code keelfs status}, the
@@ -31,6 +33,12 @@ public record ClusterHealth(StatusReply status) {
 
     /** Certificates renew themselves much earlier. */
     private static final Duration CERTIFICATE = Duration.ofDays(14);
+
+    /** A follower answers the leader twice a second, also when nothing changes. */
+    private static final long MEMBER_SILENT_MS = 3_000;
+
+    /** A busy leader commits this many entries in some seconds. A sound follower lacks a few. */
+    private static final long MEMBER_LAG_ENTRIES = 5_000;
 
     /** Whether data is safe, new data can be written, and nothing needs a person. */
     public boolean isHealthy() {
@@ -177,6 +185,7 @@ public record ClusterHealth(StatusReply status) {
         for (NodeStatus node : status.getNodesList()) {
             addNode(all, node);
         }
+        addMembers(all);
         addSpace(all);
         for (MountStatus mount : status.getMountsList()) {
             String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
@@ -218,6 +227,46 @@ public record ClusterHealth(StatusReply status) {
                     Plural.of(status.getMissingChunks(), "chunk was", "chunks were")
                             + " not found after the restore: keelfs fsck names the files";
             all.add(new Concern("missing", text, Duration.ofMinutes(1)));
+        }
+    }
+
+    /** Whether a metadata server does not answer the leader. */
+    public static boolean isSilent(MemberStatus member) {
+        return !member.getLeader() && member.getSilentMs() >= MEMBER_SILENT_MS;
+    }
+
+    private void addMembers(List<Concern> all) {
+        for (MemberStatus member : status.getMembersList()) {
+            String name = member.getMember().getName();
+            if (isSilent(member)) {
+                String text =
+                        "metadata server %s has been silent for %s: start it, or run keelfs metadata remove %s"
+                                .formatted(
+                                        name,
+                                        Units.time(Duration.ofMillis(member.getSilentMs())),
+                                        name);
+                all.add(new Concern("member-silent:" + name, text, Duration.ofMinutes(1)));
+            } else if (member.getLagEntries() >= MEMBER_LAG_ENTRIES) {
+                String text =
+                        "metadata server %s is %,d log entries behind: if that lasts, look at its disk and network"
+                                .formatted(name, member.getLagEntries());
+                all.add(new Concern("member-behind:" + name, text, Duration.ofMinutes(10)));
+            }
+            if (member.getDiskFull() && !member.getLeader()) { // The leader's: see addMetadata.
+                String text =
+                        "the disk of metadata server %s is full: make room on it".formatted(name);
+                all.add(new Concern("member-full:" + name, text, Duration.ZERO));
+            }
+        }
+        int count = status.getMembersCount();
+        if (count > 0 && count % 2 == 0) {
+            String text =
+                    count == 2
+                            ? "the file system stops when either of the 2 metadata servers fails: add a third"
+                            : "%d metadata servers survive no more failures than %d: add or remove one"
+                                    .formatted(count, count - 1);
+            // A group grows and shrinks by one server at a time.
+            all.add(new Concern("members-even", text, Duration.ofHours(1)));
         }
     }
 

@@ -1,13 +1,15 @@
 package org.keelfs.report;
 
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import org.keelfs.base.Endpoints;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 
 /**
  * The state of the cluster for programs, as one JSON object. Names and units stay; new fields may
@@ -32,6 +34,7 @@ public record ClusterReport(
         long sharedRackChunks,
         Healing healing,
         List<Node> nodes,
+        List<Member> metadataServers,
         long mounts,
         long inodes,
         long leases,
@@ -82,6 +85,38 @@ public record ClusterReport(
             double fsyncP99Ms,
             double clockAheadSeconds) {}
 
+    /**
+     * A metadata server, as the leader sees it.
+     *
+     * @param role leader, follower or silent
+     * @param lagEntries committed log entries that the server has not confirmed
+     */
+    public record Member(
+            String name,
+            String address,
+            String role,
+            long lagEntries,
+            double silentSeconds,
+            boolean diskFull) {}
+
+    /** The metadata servers, by name. */
+    public static List<Member> metadataServers(StatusReply status) {
+        return status.getMembersList().stream().map(ClusterReport::member).toList();
+    }
+
+    private static Member member(MemberStatus status) {
+        var member = status.getMember();
+        return new Member(
+                member.getName(),
+                Endpoints.of(member.getHost(), member.getPort()),
+                status.getLeader()
+                        ? "leader"
+                        : ClusterHealth.isSilent(status) ? "silent" : "follower",
+                status.getLagEntries(),
+                status.getSilentMs() / 1e3,
+                status.getDiskFull());
+    }
+
     public static ClusterReport of(StatusReply status) {
         var health = new ClusterHealth(status);
         return new ClusterReport(
@@ -104,6 +139,7 @@ public record ClusterReport(
                         status.getHealingBytesPerSecond(),
                         status.getHealingNeeds()),
                 nodes(status),
+                metadataServers(status),
                 status.getSessions(),
                 status.getInodes(),
                 status.getLeases(),

@@ -4,6 +4,7 @@ import org.keelfs.cli.admin.DashboardCommand;
 import org.keelfs.cli.admin.DebugCommand;
 import org.keelfs.cli.admin.FsckCommand;
 import org.keelfs.cli.admin.HealCommand;
+import org.keelfs.cli.admin.MetadataServersCommand;
 import org.keelfs.cli.admin.NodeCommand;
 import org.keelfs.cli.admin.PkiCommand;
 import org.keelfs.cli.admin.StatusCommand;
@@ -20,6 +21,7 @@ import org.keelfs.cli.mount.PutCommand;
 import org.keelfs.cli.mount.TopCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
+
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */
@@ -44,6 +46,7 @@ import picocli.CommandLine.Command;
             TopCommand.class,
             WaitsCommand.class,
             NodeCommand.class,
+            MetadataServersCommand.class,
             HealCommand.class,
             FsckCommand.class,
             BenchCommand.class,

@@ -2,10 +2,7 @@ package org.keelfs.cli.admin;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
-import java.io.IOException;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.ExecutionException;
+
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.config.TlsFiles;
@@ -33,6 +30,8 @@ import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.RemoveMemberReply;
+import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.RemoveNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
@@ -40,6 +39,11 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
 
 /** Calls of an administrator to the metadata server, one at a time. */
 public final class AdminConnection implements AutoCloseable {
@@ -165,6 +169,18 @@ public final class AdminConnection implements AutoCloseable {
             all.addAll(page.getCertificatesList());
         } while (page.getCertificatesCount() > 0);
         return all;
+    }
+
+    /**
+     * Removes a metadata server that was a member a moment ago. The leader may remove itself, so
+     * the answer can be lost: the call is repeated, and "no such member" then means done.
+     */
+    void removeMember(String name) throws InterruptedException {
+        var request = RemoveMemberRequest.newBuilder().setName(name).build();
+        var reply = call(RpcMethod.REMOVE_MEMBER, request, RemoveMemberReply.parser());
+        if (reply.getErrno() != Errno.ENOENT.number()) {
+            check(reply.getErrno(), reply.getMessage());
+        }
     }
 
     /** Begins a check, or asks how far it is. */

@@ -1,6 +1,5 @@
 package org.keelfs.cli.admin;
 
-import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
@@ -13,15 +12,18 @@ import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+
+import java.util.concurrent.Callable;
 
 /** The command {@code keelfs status}. */
 @Command(
         name = "status",
         description = {
-            "Says whether the cluster is healthy, and shows the storage nodes and all problems.",
+            "Says whether the cluster is healthy, and shows its servers and all problems.",
             "Healthy: data is safe, new data can be written, and nothing needs a person.",
             "Ends with exit code 8 otherwise."
         })
@@ -97,6 +99,9 @@ public final class StatusCommand implements Callable<Integer> {
         var health = new ClusterHealth(status);
         System.out.println(health.summary());
         nodes(status).print();
+        if (status.getMembersCount() > 1) {
+            metadataServers(status).print();
+        }
         health.attention().stream().skip(1).forEach(System.out::println);
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
@@ -106,6 +111,15 @@ public final class StatusCommand implements Callable<Integer> {
                 status.getGarbageChunks(),
                 status.getGarbageChunks() < MessageLimits.GARBAGE_COUNTED_MAX ? "" : " or more",
                 status.getLeases());
+    }
+
+    /** The table of the metadata servers. */
+    static Table metadataServers(StatusReply status) {
+        var table = new Table().left("NAME", "ADDRESS", "ROLE").right("LAG");
+        for (var server : ClusterReport.metadataServers(status)) {
+            table.add(server.name(), server.address(), server.role(), server.lagEntries());
+        }
+        return table;
     }
 
     /** The table of the storage nodes. */

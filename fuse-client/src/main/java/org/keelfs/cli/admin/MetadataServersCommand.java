@@ -1,0 +1,89 @@
+package org.keelfs.cli.admin;
+
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.report.ClusterReport;
+
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+
+/** The command {@code keelfs metadata}. */
+@Command(
+        name = "metadata",
+        description = "Lists and removes metadata servers.",
+        subcommands = {
+            MetadataServersCommand.ListMembers.class,
+            MetadataServersCommand.RemoveMember.class
+        })
+public final class MetadataServersCommand {
+    @Command(
+            name = "list",
+            description = {
+                "Lists the metadata servers with their roles: leader, follower or silent.",
+                "LAG counts the committed log entries that a server has not confirmed."
+            })
+    static final class ListMembers implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                var status = server.status();
+                if (json) {
+                    JsonOutput.print(ClusterReport.metadataServers(status));
+                } else {
+                    StatusCommand.metadataServers(status).print();
+                }
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "remove",
+            description = {
+                "Removes a metadata server from the group. Its process ends, if it runs.",
+                "Refused if no majority of the other servers answers.",
+                "It may be interrupted and run again."
+            })
+    static final class RemoveMember implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Parameters(paramLabel = "NAME", description = "Name of the server in `metadata list`.")
+        String name = "";
+
+        @Override
+        public Integer call() throws Exception {
+            try (var server = admin.connect()) {
+                List<String> names =
+                        server.status().getMembersList().stream()
+                                .map(each -> each.getMember().getName())
+                                .toList();
+                if (!names.contains(name)) {
+                    throw new CliException(
+                            ExitCode.NOT_FOUND,
+                            "%s is not a metadata server of this cluster, which has: %s"
+                                    .formatted(name, String.join(", ", names)));
+                }
+                server.removeMember(name);
+                List<String> left = names.stream().filter(each -> !each.equals(name)).toList();
+                System.out.printf("%s is removed; left: %s%n", name, String.join(", ", left));
+                if (left.size() == 2) {
+                    System.err.println(
+                            "warning: the file system stops when either of two metadata servers"
+                                    + " fails: add a third, or remove one more");
+                }
+            }
+            return ExitCode.OK;
+        }
+    }
+}
