@@ -38,7 +38,8 @@ public final class AtomicFile {
         fsync(file.toAbsolutePath().resolveSibling(""));
     }
 
-    private static void fsync(Path path) throws IOException {
+    /** Makes the content of a file durable, or the names in a directory. */
+    public static void fsync(Path path) throws IOException {
         try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }

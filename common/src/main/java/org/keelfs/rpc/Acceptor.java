@@ -107,6 +107,11 @@ final class Acceptor {
     /** Closes all connections, also those that arrive later. */
     void close() {
         closed = true;
+        disconnect();
+    }
+
+    /** Closes the present connections. */
+    void disconnect() {
         for (Channel channel : connections.toArray(Channel[]::new)) {
             var _ = channel.close();
         }

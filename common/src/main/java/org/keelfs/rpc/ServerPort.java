@@ -50,6 +50,11 @@ final class ServerPort implements RpcServer {
     }
 
     @Override
+    public void disconnect() {
+        acceptor.disconnect();
+    }
+
+    @Override
     public void close() {
         transport.forget(this);
         listening.close().awaitUninterruptibly();

@@ -18,6 +18,15 @@ public interface KeySpace {
 
     void delete(Family family, byte[] key);
 
+    /** Puts a value, or deletes the key if the value is null. */
+    default void change(Family family, byte[] key, byte @Nullable [] value) {
+        if (value == null) {
+            delete(family, key);
+        } else {
+            put(family, key, value);
+        }
+    }
+
     /** Takes one key and value. Returns whether to continue. */
     interface Visitor {
         boolean visit(byte[] key, byte[] value);

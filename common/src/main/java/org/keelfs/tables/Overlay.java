@@ -6,8 +6,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The changes of one command, on top of a base that stays unchanged. Confined to the applying
- * thread.
+ * Changes on top of a base: those of one command, or those that a log has not committed. Confined
+ * to the applying thread.
  */
 public final class Overlay implements KeySpace {
     /** Marks a key that is not there. Compared by identity. */
@@ -22,6 +22,8 @@ public final class Overlay implements KeySpace {
     /** Rows that the command has read from the base. Commands read some rows many times. */
     private final MemoryKeys read = new MemoryKeys();
 
+    private final boolean cachesReads;
+
     private long heldBytes;
 
     /** Takes the changes key by key. A null value means deleted. */
@@ -29,13 +31,37 @@ public final class Overlay implements KeySpace {
         void change(Family family, byte[] key, byte @Nullable [] value) throws X;
     }
 
+    /** For one command. The base must stay unchanged meanwhile. */
     public Overlay(KeySpace base) {
+        this(base, true);
+    }
+
+    private Overlay(KeySpace base, boolean cachesReads) {
         this.base = base;
+        this.cachesReads = cachesReads;
+    }
+
+    /** For a base that changes. */
+    public static Overlay uncached(KeySpace base) {
+        return new Overlay(base, false);
+    }
+
+    /** Whether this overlay changes the row. */
+    public boolean changes(Family family, byte[] key) {
+        return changes.get(family, key) != null;
+    }
+
+    /** Drops the change of a row, so that the row of the base shows again. */
+    public void forget(Family family, byte[] key) {
+        changes.delete(family, key);
     }
 
     @Override
     public byte @Nullable [] get(Family family, byte[] key) {
         byte[] value = changes.get(family, key);
+        if (value == null && !cachesReads) {
+            return base.get(family, key);
+        }
         value = value == null ? read.get(family, key) : value;
         if (value == null) {
             byte[] stored = base.get(family, key);

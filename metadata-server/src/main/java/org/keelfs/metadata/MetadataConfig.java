@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.Quantity;
 import org.keelfs.config.Setting;
+import org.keelfs.metadata.store.StoreBudget;
 
 /** Configuration of one metadata server. */
 public record MetadataConfig(
@@ -162,5 +163,11 @@ public record MetadataConfig(
                 throw new ConfigException("alert-webhook is not an http or https address");
             }
         }
+    }
+
+    /** The memory and disk that RocksDB may take. */
+    public StoreBudget storeBudget() {
+        long mib = 1L << 20;
+        return new StoreBudget(storeCacheMib * mib, storeMemtableMib * mib, storeLogMib * mib);
     }
 }

@@ -1,8 +1,6 @@
 package org.keelfs.metadata;
 
-import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
@@ -10,111 +8,30 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.List;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
-import java.util.stream.Stream;
-import org.keelfs.base.Clock;
-import org.keelfs.base.InvariantViolation;
-import org.keelfs.base.SerialExecutor;
 import org.keelfs.config.TlsFiles;
-import org.keelfs.layout.Epochs;
-import org.keelfs.lease.LeaseTable;
-import org.keelfs.lease.LeaseTableConfig;
-import org.keelfs.lock.LockTable;
-import org.keelfs.lock.LockTableConfig;
-import org.keelfs.metadata.command.ReserveEpochsCommand;
-import org.keelfs.metadata.fsck.Fsck;
-import org.keelfs.metadata.fsck.ReplicaQuery;
-import org.keelfs.metadata.fsck.RowRepairs;
-import org.keelfs.metadata.gc.Fencer;
-import org.keelfs.metadata.gc.Garbage;
-import org.keelfs.metadata.gc.RemovalDriver;
-import org.keelfs.metadata.heal.Healer;
-import org.keelfs.metadata.join.CertificateService;
-import org.keelfs.metadata.layout.CapabilityIssuer;
-import org.keelfs.metadata.layout.Layouts;
-import org.keelfs.metadata.lease.LeaseDriver;
-import org.keelfs.metadata.lease.Neighbours;
-import org.keelfs.metadata.lock.LockDriver;
-import org.keelfs.metadata.log.LocalLog;
-import org.keelfs.metadata.log.ServiceContext;
-import org.keelfs.metadata.nodes.MissedWriteTracker;
-import org.keelfs.metadata.nodes.NodeLinks;
-import org.keelfs.metadata.nodes.NodeProbes;
-import org.keelfs.metadata.nodes.NodeTable;
-import org.keelfs.metadata.nodes.ReplicaCensus;
-import org.keelfs.metadata.restore.LogMarks;
-import org.keelfs.metadata.service.Blockers;
-import org.keelfs.metadata.service.ClusterService;
-import org.keelfs.metadata.service.ClusterStatus;
-import org.keelfs.metadata.service.MetadataService;
-import org.keelfs.metadata.service.MountService;
-import org.keelfs.metadata.service.NodeOrders;
-import org.keelfs.metadata.service.NodeService;
-import org.keelfs.metadata.service.ReadService;
 import org.keelfs.metadata.service.ServerDisk;
-import org.keelfs.metadata.service.SessionEnds;
-import org.keelfs.metadata.service.SessionService;
-import org.keelfs.metadata.service.SubmitService;
-import org.keelfs.metadata.session.Sessions;
-import org.keelfs.metadata.store.StoreBudget;
-import org.keelfs.metrics.Meters;
-import org.keelfs.metrics.Metric;
-import org.keelfs.metrics.MetricsEndpoint;
-import org.keelfs.metrics.RpcMetrics;
-import org.keelfs.model.SessionId;
-import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.Tables;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
-import org.keelfs.rpc.RpcHandler;
-import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcTransport;
-import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** A running metadata server with all its parts. {@link #close} ends it in order. Thread-safe. */
 public final class RunningServer implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(RunningServer.class);
-
-    /** Precision of lease deadlines, ms. Well below the shortest of them. */
-    private static final long TICK_MS = 100;
-
-    private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
-
-    /** Leases may take a third of the heap. */
-    private static final int LEASES_HEAP_SHARE = 3;
-
-    /** Heap for the lease of one mount on one inode. */
-    private static final int LEASE_BYTES = 300;
-
     /** Far below the limit in the unit of systemd, 120 s. */
     private static final long WATCHDOG_MS = 10_000;
 
-    /**
-     * Shift of the start number in lease generations: 2^36 generations until those of the next
-     * start.
-     */
-    private static final int GENERATION_SHIFT = 16;
-
-    private final Deque<AutoCloseable> open = new ArrayDeque<>();
+    private final OpenParts open = new OpenParts();
     private final MetadataConfig config;
-    private final Consumer<Throwable> onFatal;
     private final InetSocketAddress address;
     private final RpcTransport transport;
-    private final Meters meters = new Meters();
+    private final Leadership leadership;
 
     /**
      * Starts everything.
@@ -124,44 +41,25 @@ public final class RunningServer implements AutoCloseable {
      */
     public RunningServer(MetadataConfig config, Consumer<Throwable> onFatal) throws IOException {
         this.config = config;
-        this.onFatal = onFatal;
         try {
             TlsIdentity identity = readIdentity();
             StartNote.requireMounted(config);
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
-            ScheduledExecutorService timer =
-                    Executors.newSingleThreadScheduledExecutor(
-                            Thread.ofPlatform().daemon().name("metadata-tick").factory());
-            opened(timer::shutdownNow);
-            LocalLog log = openLog();
-            CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
-            var _ = LogMarks.takeBack(log, StartNote.revocations(config));
             var disk = new ServerDisk(config.dataDir(), (long) config.storeReserveMib() << 20);
-            var serial = new SerialExecutor(this::onFailure);
-            this.transport =
-                    opened(
+            transport =
+                    open.add(
                             new RpcTransport(
                                     identity,
                                     RpcConfig.DEFAULT.withEventLoops(config.eventLoops())));
-            // A thread of its own: the committer's next sync must not wait for the calls that the
-            // last sync released.
-            Executor executor =
-                    task -> {
-                        if (Thread.currentThread() instanceof Committer) {
-                            timer.execute(() -> serial.execute(task));
-                        } else {
-                            serial.execute(task);
-                        }
-                    };
-            RpcHandler service = wire(new Base(log, serial, executor, keys, disk), timer);
-            this.address =
-                    opened(
-                                    transport.listen(
-                                            new InetSocketAddress(config.host(), config.port()),
-                                            RpcAuthority.METADATA_SERVER,
-                                            monitored(service, serial)))
-                            .address();
+            var parts = new ServerParts(config, this::readIdentity, transport, disk, onFatal);
+            leadership = open.add(new Leadership(parts));
+            var port = new InetSocketAddress(config.host(), config.port());
+            RpcServer server =
+                    open.add(transport.listen(port, RpcAuthority.METADATA_SERVER, leadership));
+            address = server.address();
+            leadership.onListening(server);
+            startWatchdog();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -182,210 +80,23 @@ public final class RunningServer implements AutoCloseable {
         return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.METADATA);
     }
 
-    private <T extends AutoCloseable> T opened(T part) {
-        open.push(part);
-        return part;
-    }
-
-    /** The thread that syncs the log. */
-    private static final class Committer extends Thread {
-        Committer(Runnable work) {
-            super(work);
-            setDaemon(true);
-        }
-    }
-
-    /** The parts that all other parts need. */
-    private record Base(
-            LocalLog log,
-            SerialExecutor serial,
-            Executor executor,
-            CapabilityKeys keys,
-            ServerDisk disk) {}
-
-    private RpcHandler wire(Base base, ScheduledExecutorService timer) throws IOException {
-        Clock clock = Clock.SYSTEM;
-        LocalLog log = base.log();
-        Executor executor = base.executor();
-        ServerDisk disk = base.disk();
-        var context = new ServiceContext(log, executor, clock);
-        var epochs = ReserveEpochsCommand.epochsOf(log);
-        long incarnation = epochs.first();
-        var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
-        var census = new ReplicaCensus(log, nodes, clock);
-        var sessions = new Sessions(config.sessionsMax());
-        var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
-        var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
-        var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
-        var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
-        var locks = new LockDriver(lockTable, sessions, clock, incarnation);
-        var removals = new RemovalDriver(log, executor);
-        var missedWrites = new MissedWriteTracker(log, clock, table, nodes);
-        var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
-        var neighbours = new Neighbours(log);
-        var leases = new LeaseDriver(table, log, clock, ends, neighbours, executor);
-        NodeLinks links = links(nodes);
-        var fencer = new Fencer(log, executor, links, issuer);
-        Healer healer = healer(base, nodes, links, layouts, issuer);
-        var garbage = garbage(base, nodes, epochs, fencer, healer);
-        var submits = new SubmitService(context, leases, epochs, fencer, ends, disk, incarnation);
-        recoverSessions(log, sessions, leases);
-        startTicks(base, timer, leases::tick, locks::tick);
-        var certificates = certificates(context, sessions, leases);
-        LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
-        var query = new ReplicaQuery(clock, nodes, links, issuer);
-        var repairs = new RowRepairs(log, executor, clock, leases);
-        var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
-        var fsck = new Fsck(checked, fsckThread(), garbage);
-        var probes = new NodeProbes(executor, clock, nodes, links);
-        var orders = new NodeOrders(context, nodes, census, probes, healer);
-        startTicks(base, timer, layouts::tick, removals::tick, census::tick);
-        startTicks(base, timer, healer::tick, fsck::tick, probes::tick);
-        startWatchdog(base.serial(), timer);
-        register(table, leases, submits);
-        var status = new ClusterStatus(log, clock, nodes, table, census, healer, sessions, disk);
-        var waits = new Blockers(table, lockTable, neighbours, sessions, clock);
-        var cluster =
-                new ClusterService(context, nodes, healer, status, waits, sessions, healingRate());
-        var terms = new SessionService.Terms(config.leaseTermMs(), config.renewMs(), incarnation);
-        var sessionService =
-                new SessionService(context, sessions, terms, ends, leases, layouts, disk);
-        var reads = new ReadService(log, leases, neighbours);
-        var routes = new RpcRoutes();
-        new MountService(log, sessionService, reads, submits, layouts, locks, cluster)
-                .addTo(routes);
-        new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
-        orders.addTo(routes);
-        cluster.addTo(routes);
-        fsck.addTo(routes);
-        certificates.addTo(routes);
-        return new MetadataService(base.serial(), routes, leases, marks);
-    }
-
-    private ExecutorService fsckThread() {
-        ExecutorService thread =
-                Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("metadata-fsck").factory());
-        opened(thread::shutdownNow);
-        return thread;
-    }
-
-    private static Garbage garbage(
-            Base base, NodeTable nodes, Epochs epochs, Fencer fencer, Healer healer) {
-        return new Garbage(
-                base.log(), base.executor(), nodes, epochs, fencer, healer::needs, healer::lost);
-    }
-
-    private long heartbeatNs() {
-        return TimeUnit.MILLISECONDS.toNanos(config.heartbeatMs());
-    }
-
-    private LogMarks marks(
-            Base base,
-            NodeTable nodes,
-            Epochs epochs,
-            Sessions sessions,
-            LeaseDriver leases,
-            CertificateService certificates) {
-        Runnable endSessions =
-                () ->
-                        List.copyOf(sessions.all())
-                                .forEach(
-                                        s ->
-                                                leases.evictNow(
-                                                        s.id(), "the database is an older copy"));
-        return new LogMarks(
-                base.log(),
-                Clock.SYSTEM,
-                nodes,
-                epochs,
-                base.keys(),
-                heartbeatNs(),
-                endSessions,
-                certificates::refuseRevoked);
-    }
-
-    private NodeLinks links(NodeTable nodes) {
-        return new NodeLinks(
-                row -> transport.connectToNode(row.name(), row.host(), row.port(), 1),
-                nodes,
-                ByteString.fromHex(readIdentity().self().subject()));
-    }
-
-    private CertificateService certificates(
-            ServiceContext context, Sessions sessions, LeaseDriver leases) throws IOException {
-        var parts =
-                AuthorityParts.start(
-                        config,
-                        this::readIdentity,
-                        transport,
-                        context.log(),
-                        context.executor(),
-                        open::push);
-        return new CertificateService(
-                context,
-                sessions,
-                leases,
-                parts.signing(),
-                parts.joins(),
-                config.joinPort(),
-                revoked -> {
-                    transport.revoke(revoked);
-                    StartNote.write(config, revoked);
-                });
-    }
-
-    /** Ticks end before the log is closed, because they read it. */
-    private void startTicks(Base base, ScheduledExecutorService timer, Runnable... ticks) {
-        Runnable all = () -> Stream.of(ticks).forEach(Runnable::run);
-        var ticking =
-                timer.scheduleWithFixedDelay(
-                        () -> base.serial().execute(all), TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
-        opened(() -> ticking.cancel(false));
-    }
-
     /** Systemd restarts a server whose executor stands still. */
-    private void startWatchdog(SerialExecutor serial, ScheduledExecutorService timer) {
-        var watching =
+    private void startWatchdog() {
+        ScheduledExecutorService timer =
+                Executors.newSingleThreadScheduledExecutor(
+                        Thread.ofPlatform().daemon().name("metadata-watchdog").factory());
+        open.add(timer::shutdownNow);
+        var _ =
                 timer.scheduleWithFixedDelay(
-                        () -> serial.execute(() -> timer.execute(DaemonProcess::alive)),
+                        () -> leadership.whenIdle(() -> timer.execute(DaemonProcess::alive)),
                         WATCHDOG_MS,
                         WATCHDOG_MS,
                         TimeUnit.MILLISECONDS);
-        opened(() -> watching.cancel(false));
-    }
-
-    private Healer healer(
-            Base base, NodeTable nodes, NodeLinks links, Layouts layouts, CapabilityIssuer issuer) {
-        return new Healer(
-                base.log(),
-                base.executor(),
-                Clock.SYSTEM,
-                nodes,
-                links,
-                layouts,
-                issuer,
-                config.healAfterMs());
-    }
-
-    private long healingRate() {
-        return (long) config.healRateMibPerSecond() << 20;
-    }
-
-    private LeaseTableConfig leaseTimes() {
-        return new LeaseTableConfig(
-                TimeUnit.MILLISECONDS.toNanos(config.leaseTermMs()),
-                TimeUnit.MILLISECONDS.toNanos(config.leaseMarginMs()),
-                TimeUnit.MILLISECONDS.toNanos(config.recallStallMs()),
-                TimeUnit.MILLISECONDS.toNanos(config.abandonMs()),
-                TimeUnit.MILLISECONDS.toNanos(config.renewMs()),
-                config.leasesPerSession(),
-                HEAP_BYTES / LEASES_HEAP_SHARE / LEASE_BYTES);
     }
 
     private void lock(Path directory) throws IOException {
         FileChannel channel =
-                opened(
+                open.add(
                         FileChannel.open(
                                 directory.resolve("lock"),
                                 StandardOpenOption.CREATE,
@@ -403,89 +114,9 @@ public final class RunningServer implements AutoCloseable {
         }
     }
 
-    private LocalLog openLog() {
-        long mib = 1L << 20;
-        return opened(
-                LocalLog.open(
-                        StartNote.database(config),
-                        new StoreBudget(
-                                config.storeCacheMib() * mib,
-                                config.storeMemtableMib() * mib,
-                                config.storeLogMib() * mib),
-                        Committer::new,
-                        onFatal));
-    }
-
-    /** Sessions survive a restart of the server. The mounts reclaim their leases themselves. */
-    private static void recoverSessions(LocalLog log, Sessions sessions, LeaseDriver leases) {
-        List<SessionRow> rows =
-                log.read(
-                        tables ->
-                                tables.sessions().stream()
-                                        .filter(row -> row.state() == SessionRow.State.OPEN)
-                                        .toList());
-        rows.forEach(row -> sessions.add(row));
-        List<SessionId> ids = rows.stream().map(SessionRow::id).toList();
-        leases.restart(ids);
-        if (!ids.isEmpty()) {
-            LOG.info("Sessions {} may reclaim their leases", ids);
-        }
-    }
-
-    private void register(LeaseTable table, LeaseDriver leases, SubmitService submits) {
-        RpcMetrics.register(transport.statistics(), meters);
-        meters.gauge(Metric.METADATA_SESSIONS, table::sessionCount);
-        meters.gauge(Metric.METADATA_LEASES, table::leaseCount);
-        meters.counter(Metric.METADATA_RECALLS, leases::recallCount);
-        meters.counter(Metric.METADATA_COMMANDS, submits::commandCount);
-    }
-
-    /** Watches the cluster, and takes the calls for the service. */
-    private RpcHandler monitored(RpcHandler service, SerialExecutor executor) throws IOException {
-        Supplier<String> metrics = () -> scrape(executor, meters);
-        if (config.metricsPort() > 0) {
-            opened(
-                    new MetricsEndpoint(
-                            new InetSocketAddress(
-                                    InetAddress.getLoopbackAddress(), config.metricsPort()),
-                            Executors.newThreadPerTaskExecutor(
-                                    Thread.ofVirtual().name("keelfs-metrics-", 0).factory()),
-                            metrics));
-        }
-        return opened(
-                new MonitorParts(
-                        config,
-                        this::readIdentity,
-                        transport::isRevoked,
-                        service,
-                        meters,
-                        metrics));
-    }
-
-    /** The numbers belong to the executor, so they are read there. */
-    private static String scrape(SerialExecutor executor, Meters meters) {
-        var text = new java.util.concurrent.CompletableFuture<String>();
-        executor.execute(() -> text.complete(meters.scrape()));
-        return text.join();
-    }
-
-    private void onFailure(Throwable failure) {
-        LOG.error("Failure in the metadata service", failure);
-        if (failure instanceof InvariantViolation || failure instanceof Error) {
-            onFatal.accept(failure);
-        }
-    }
-
     /** Refuses new calls, syncs the log and frees everything. */
     @Override
     public void close() {
-        while (!open.isEmpty()) {
-            AutoCloseable part = open.pop();
-            try {
-                part.close();
-            } catch (Exception e) {
-                LOG.warn("Closing {} failed", part, e);
-            }
-        }
+        open.close();
     }
 }

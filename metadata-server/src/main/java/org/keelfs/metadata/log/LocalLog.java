@@ -1,6 +1,7 @@
 package org.keelfs.metadata.log;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -189,6 +190,16 @@ public final class LocalLog implements MetadataLog {
         } catch (StoreException e) {
             fail(e, "reading");
             throw e;
+        } finally {
+            life.readLock().unlock();
+        }
+    }
+
+    @Override
+    public void checkpoint(Path directory) throws IOException {
+        enter();
+        try {
+            store.checkpoint(directory);
         } finally {
             life.readLock().unlock();
         }

@@ -1,5 +1,7 @@
 package org.keelfs.metadata.log;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -7,7 +9,7 @@ import org.keelfs.namespace.Tables;
 
 /**
  * The log behind the namespace. Thread-safe. A power cut may lose a suffix of the unsynced records,
- * never a record in the middle. The end of the process alone loses no answered command.
+ * never a record in the middle. A failover may lose the same.
  */
 public interface MetadataLog extends AutoCloseable {
     /**
@@ -44,6 +46,21 @@ public interface MetadataLog extends AutoCloseable {
 
     /** Reads one consistent state with all completed commands. Changes throw. */
     <T extends @Nullable Object> T read(Function<Tables, T> reader);
+
+    /**
+     * Reads one consistent state that may lack the last commands. Commands go on meanwhile, so long
+     * reads use this method.
+     */
+    default <T extends @Nullable Object> T readCommitted(Function<Tables, T> reader) {
+        return read(reader);
+    }
+
+    /**
+     * Makes a consistent copy of the database, with all synced commands. Blocks.
+     *
+     * @param directory does not exist yet; on the file system of the database
+     */
+    void checkpoint(Path directory) throws IOException;
 
     /** Syncs the log and frees everything. */
     @Override

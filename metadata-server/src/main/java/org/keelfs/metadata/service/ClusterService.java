@@ -9,6 +9,7 @@ import org.keelfs.base.Futures;
 import org.keelfs.metadata.command.CreateVolumeCommand;
 import org.keelfs.metadata.command.SetHealingCommand;
 import org.keelfs.metadata.heal.Healer;
+import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -54,6 +55,7 @@ public final class ClusterService {
     private final NodeTable nodes;
     private final Healer healer;
     private final ClusterStatus status;
+    private final MetadataGroup group;
     private final Blockers blockers;
     private final Sessions sessions;
     private final long configuredRate;
@@ -67,6 +69,7 @@ public final class ClusterService {
             NodeTable nodes,
             Healer healer,
             ClusterStatus status,
+            MetadataGroup group,
             Blockers blockers,
             Sessions sessions,
             long configuredRate) {
@@ -76,6 +79,7 @@ public final class ClusterService {
         this.nodes = nodes;
         this.healer = healer;
         this.status = status;
+        this.group = group;
         this.blockers = blockers;
         this.sessions = sessions;
         this.configuredRate = configuredRate;
@@ -87,15 +91,17 @@ public final class ClusterService {
     public void addTo(RpcRoutes routes) {
         routes.add(RpcMethod.VOLUME, VolumeRequest.parser(), this::volume);
         routes.add(RpcMethod.HEAL, HealRequest.parser(), this::heal);
-        routes.add(
-                RpcMethod.STATUS,
-                StatusRequest.parser(),
-                (rpc, _) -> rpc.reply(status.read(rpc.role() == Role.ADMIN)));
+        routes.add(RpcMethod.STATUS, StatusRequest.parser(), (rpc, _) -> status(rpc));
         routes.add(
                 RpcMethod.DIAGNOSE,
                 DiagnoseRequest.parser(),
                 (rpc, request) -> diagnose(rpc, new SessionId(request.getSession())));
         routes.add(RpcMethod.EXPLAIN, ExplainRequest.parser(), blockers::explain);
+    }
+
+    private void status(RpcRequest rpc) {
+        var reply = status.read(rpc.role() == Role.ADMIN).toBuilder();
+        rpc.reply(reply.addAllMembers(group.status()).build());
     }
 
     /** A mount is reached over its own connection only. */

@@ -1,8 +1,8 @@
 package org.keelfs.metadata.service;
 
 import java.util.Set;
+import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
-import org.keelfs.base.SerialExecutor;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.rpc.RpcException;
@@ -30,13 +30,13 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);
 
-    private final SerialExecutor executor;
+    private final Executor executor;
     private final RpcRoutes routes;
     private final LeaseDriver leases;
     private final LogMarks marks;
 
     public MetadataService(
-            SerialExecutor executor, RpcRoutes routes, LeaseDriver leases, LogMarks marks) {
+            Executor executor, RpcRoutes routes, LeaseDriver leases, LogMarks marks) {
         this.executor = executor;
         this.routes = routes;
         this.leases = leases;

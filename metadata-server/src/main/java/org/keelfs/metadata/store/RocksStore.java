@@ -9,14 +9,17 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.namespace.Tables;
+import org.keelfs.replication.Applier;
 import org.keelfs.tables.Family;
 import org.keelfs.tables.KeySpace;
 import org.keelfs.tables.Overlay;
 import org.keelfs.tables.StoredTables;
+import org.keelfs.tables.proto.Rows.RowChange;
 import org.rocksdb.AbstractImmutableNativeReference;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.Cache;
+import org.rocksdb.Checkpoint;
 import org.rocksdb.ColumnFamilyDescriptor;
 import org.rocksdb.ColumnFamilyHandle;
 import org.rocksdb.ColumnFamilyOptions;
@@ -42,7 +45,7 @@ import org.rocksdb.WriteOptions;
  * the local metadata log. Reads are safe from any thread. One thread at a time calls {@link
  * #change}. The owner makes sure that no call is running when it closes the store.
  */
-public final class RocksStore implements AutoCloseable {
+public final class RocksStore implements Applier.Target, AutoCloseable {
     /* Why a power cut loses a suffix and never a record in the middle: all families share one log,
      * and one WriteBatch is one record. Recovery stops at the first incomplete record
      * (kPointInTimeRecovery). Pages of an unsynced log reach the disk in any order, so complete
@@ -277,6 +280,11 @@ public final class RocksStore implements AutoCloseable {
         return tables;
     }
 
+    /** The same as keys and values. */
+    public KeySpace keys() {
+        return committed;
+    }
+
     /** Reads one consistent state of the tables. */
     public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
         Snapshot snapshot = db.getSnapshot();
@@ -299,10 +307,7 @@ public final class RocksStore implements AutoCloseable {
                     (Family family, byte[] key, byte @Nullable [] value) ->
                             add(batch, family, key, value));
             if (batch.count() > 0) {
-                long count = records + 1;
-                batch.put(RECORDS, ByteBuffer.allocate(Long.BYTES).putLong(count).array());
-                db.write(unsynced, batch);
-                records = count;
+                write(batch, records + 1);
             }
         } catch (RocksDBException e) {
             throw new StoreException("cannot write to the metadata log", e);
@@ -319,9 +324,45 @@ public final class RocksStore implements AutoCloseable {
         }
     }
 
-    /** Grows with every change, also over restarts. Only a power cut can take it back. */
+    @Override
+    public void write(List<RowChange> rows, long position) {
+        Family[] families = Family.values();
+        try (WriteBatch batch = new WriteBatch()) {
+            for (RowChange row : rows) {
+                byte[] value = row.hasValue() ? row.getValue().toByteArray() : null;
+                add(batch, families[row.getFamily()], row.getKey().toByteArray(), value);
+            }
+            write(batch, position);
+        } catch (RocksDBException e) {
+            throw new StoreException("cannot write to the metadata store", e);
+        }
+    }
+
+    private void write(WriteBatch batch, long count) throws RocksDBException {
+        batch.put(RECORDS, ByteBuffer.allocate(Long.BYTES).putLong(count).array());
+        db.write(unsynced, batch);
+        records = count;
+    }
+
+    /** Number of records so far, also over restarts. Only a power cut can take it back. */
+    @Override
     public long position() {
-        return db.getLatestSequenceNumber();
+        return records;
+    }
+
+    /**
+     * Makes a consistent copy that {@link #open} takes. Its sorted files are hard links. Changes
+     * may go on meanwhile.
+     *
+     * @param directory does not exist yet; its parent does
+     */
+    public void checkpoint(Path directory) throws IOException {
+        try (Checkpoint checkpoint = Checkpoint.create(db)) {
+            checkpoint.createCheckpoint(directory.toString());
+        } catch (RocksDBException e) {
+            throw new IOException("cannot copy the metadata store: " + e.getMessage(), e);
+        }
+        StoreFormat.write(directory);
     }
 
     /** Syncs everything that was written before this call. */

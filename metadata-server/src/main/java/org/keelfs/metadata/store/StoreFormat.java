@@ -1,11 +1,10 @@
 package org.keelfs.metadata.store;
 
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
+import org.keelfs.base.AtomicFile;
 
 /**
  * The format number of the metadata store, as text in a small file beside the database. The file is
@@ -13,7 +12,7 @@ import java.nio.file.StandardOpenOption;
  */
 final class StoreFormat {
     /** Raise this number with every change of a table, a key, a row or a recorded answer. */
-    private static final String FORMAT = "3";
+    private static final String FORMAT = "4";
 
     private static final String NAME = "format";
 
@@ -55,13 +54,11 @@ final class StoreFormat {
             return;
         }
         Files.createDirectories(directory);
-        sync(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
-        sync(directory);
+        write(directory);
     }
 
-    private static void sync(Path path) throws IOException {
-        try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
-            channel.force(true);
-        }
+    static void write(Path directory) throws IOException {
+        AtomicFile.fsync(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
+        AtomicFile.fsync(directory);
     }
 }

@@ -94,6 +94,11 @@ class LayoutsTest {
         }
 
         @Override
+        public void checkpoint(Path directory) {
+            throw new UnsupportedOperationException();
+        }
+
+        @Override
         public long appliedPosition() {
             return log.appliedPosition();
         }

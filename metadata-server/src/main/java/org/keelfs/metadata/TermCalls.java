@@ -1,0 +1,119 @@
+package org.keelfs.metadata;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+
+/**
+ * The unanswered calls of one term. Its end fails them all: a call takes a share of its caller's
+ * budget until it is answered. Later answers are dropped. Thread-safe.
+ */
+final class TermCalls implements RpcHandler, AutoCloseable {
+    private final Set<Call> open = ConcurrentHashMap.newKeySet();
+    private final RpcHandler service;
+    private volatile boolean closed;
+
+    TermCalls(RpcHandler service) {
+        this.service = service;
+    }
+
+    @Override
+    public void onRequest(RpcRequest rpc) {
+        var call = new Call(rpc);
+        open.add(call);
+        if (closed) {
+            call.fail(RpcStatus.NOT_LEADER, "this metadata server does not lead any more");
+            return;
+        }
+        try {
+            service.onRequest(call);
+        } catch (RuntimeException e) {
+            // The transport answers the call.
+            if (open.remove(call)) {
+                throw e;
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        closed = true;
+        open.forEach(
+                call ->
+                        call.fail(
+                                RpcStatus.UNREACHABLE,
+                                "this metadata server does not lead any more"));
+    }
+
+    private final class Call implements RpcRequest {
+        private final RpcRequest rpc;
+
+        Call(RpcRequest rpc) {
+            this.rpc = rpc;
+        }
+
+        @Override
+        public RpcMethod method() {
+            return rpc.method();
+        }
+
+        @Override
+        public <M extends MessageLite> M decode(Parser<M> parser) {
+            return rpc.decode(parser);
+        }
+
+        @Override
+        public void reserve(long heapBytes) {
+            rpc.reserve(heapBytes);
+        }
+
+        @Override
+        public PayloadBuffer payload() {
+            return rpc.payload();
+        }
+
+        @Override
+        public RpcPeer peer() {
+            return rpc.peer();
+        }
+
+        @Override
+        public long deadlineNs() {
+            return rpc.deadlineNs();
+        }
+
+        @Override
+        public boolean isCancelled() {
+            return closed || rpc.isCancelled();
+        }
+
+        @Override
+        public void tellProgress() {
+            rpc.tellProgress();
+        }
+
+        @Override
+        public void reply(MessageLite body, List<PayloadBuffer> payload) {
+            if (open.remove(this)) {
+                rpc.reply(body, payload);
+            } else {
+                payload.forEach(PayloadBuffer::release);
+            }
+        }
+
+        @Override
+        public void fail(RpcStatus status, String message) {
+            if (open.remove(this)) {
+                rpc.fail(status, message);
+            }
+        }
+    }
+}

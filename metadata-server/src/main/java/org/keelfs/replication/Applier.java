@@ -1,0 +1,71 @@
+package org.keelfs.replication;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Invariant;
+import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.tables.proto.Rows.RowChange;
+
+/**
+ * Turns the committed entries of the replicated log into writes to the tables, on every server.
+ * Entries that the tables have already are skipped, so a restarted server may begin at any earlier
+ * layer. Confined to its driver.
+ */
+public final class Applier {
+    /** The committed tables of a server. */
+    public interface Target {
+        /** Position of the last record that the tables have. */
+        long position();
+
+        /** Writes the rows and the position, all or nothing. */
+        void write(List<RowChange> rows, long position);
+    }
+
+    private final Target tables;
+    private final List<RowChange> gathered = new ArrayList<>();
+    private int nextPart;
+
+    public Applier(Target tables) {
+        this.tables = tables;
+    }
+
+    /**
+     * Applies the next committed entry.
+     *
+     * @param term of Raft, in which the entry was appended
+     * @return false if the entry does not count: its rows were computed in another term
+     * @throws InvariantViolation if the tables lack records before the entry
+     */
+    public boolean apply(long term, LogEntry entry) {
+        if (entry.getTerm() != term) {
+            return false;
+        }
+        if (entry.getPart() == 0) {
+            // The leader of the gathered parts has ended before its last part.
+            gathered.clear();
+            nextPart = 0;
+        }
+        long position = tables.position();
+        if (entry.getPosition() <= position) {
+            return true;
+        }
+        Invariant.check(
+                entry.getPrevious() == position && entry.getPart() == nextPart,
+                "the database is at record %d, but the log goes on behind record %d",
+                position,
+                entry.getPrevious());
+        gathered.addAll(entry.getRowsList());
+        nextPart++;
+        if (!entry.getMore()) {
+            tables.write(gathered, entry.getPosition());
+            gathered.clear();
+            nextPart = 0;
+        }
+        return true;
+    }
+
+    /** Whether parts wait for their last one. A snapshot would lack them. */
+    public boolean isWithinLayer() {
+        return nextPart > 0;
+    }
+}
