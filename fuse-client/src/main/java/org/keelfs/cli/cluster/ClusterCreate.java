@@ -142,7 +142,10 @@ final class ClusterCreate implements Callable<Integer> {
         var server = new ConfigFiles.Metadata(address, port);
         issue(authority, "metadata1", Role.METADATA);
         files.metadata(
-                address, port, "join-port: %d%ndashboard-port: %d".formatted(port + 1, port + 2));
+                "metadata1",
+                address,
+                port,
+                "join-port: %d%ndashboard-port: %d".formatted(port + 1, port + 2));
         issue(authority, "admin", Role.ADMIN);
         files.admin(server);
         String hostname = ThisHost.name();

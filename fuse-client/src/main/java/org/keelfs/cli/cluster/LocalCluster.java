@@ -162,9 +162,9 @@ final class LocalCluster {
 
     // ---- certificates and password ----
 
-    void makeCertificates(int nodes) throws IOException {
+    void makeCertificates(List<String> servers, int nodes) throws IOException {
         var wanted = new LinkedHashMap<String, Role>();
-        wanted.put("metadata1", Role.METADATA);
+        servers.forEach(name -> wanted.put(name, Role.METADATA));
         wanted.put("client", Role.CLIENT);
         wanted.put("admin", Role.ADMIN);
         IntStream.rangeClosed(1, nodes).forEach(i -> wanted.put("node" + i, Role.NODE));
@@ -204,13 +204,17 @@ final class LocalCluster {
 
     // ---- configuration files ----
 
-    void configure(Size size, int racks) throws IOException {
-        Path metadata = paths.config("metadata1");
-        if (!Files.exists(metadata)) {
-            files.metadata(LOCALHOST, freePort(), "metrics-port: " + freePort());
+    void configure(List<String> servers, Size size, int racks) throws IOException {
+        for (String name : servers) {
+            if (!Files.exists(paths.config(name))) {
+                files.metadata(
+                        name,
+                        LOCALHOST,
+                        freePort(),
+                        "raft-port: %d%nmetrics-port: %d".formatted(freePort(), freePort()));
+            }
         }
-        int port = Integer.parseInt(ConfigFiles.setting(metadata, "port"));
-        var server = new ConfigFiles.Metadata(LOCALHOST, port);
+        ConfigFiles.Metadata server = metadataAddress(servers.getFirst());
         for (int i = 1; i <= size.nodes; i++) {
             String name = "node" + i;
             if (!Files.exists(paths.config(name))) {
@@ -240,6 +244,14 @@ final class LocalCluster {
 
     // ---- ports ----
 
+    /** Where the processes of this host reach a metadata server. */
+    ConfigFiles.Metadata metadataAddress(String name) {
+        String host = address(name);
+        return new ConfigFiles.Metadata(
+                host.equals("0.0.0.0") ? LOCALHOST : host,
+                Integer.parseInt(ConfigFiles.setting(paths.config(name), "port")));
+    }
+
     /** Whether a process takes connections. */
     boolean isListening(String name) {
         String port = ConfigFiles.setting(paths.config(name), "port");
@@ -263,15 +275,23 @@ final class LocalCluster {
      * Gives a process that does not run other ports if another program uses its own.
      *
      * @param isInUse whether a running process knows the port of the metadata server
+     * @param isRecorded whether the replicated log has the ports of this metadata server
      */
-    void renewPorts(String name, boolean isInUse) throws IOException, InterruptedException {
-        for (String key : List.of("port", "metrics-port")) {
+    void renewPorts(String name, boolean isInUse, boolean isRecorded)
+            throws IOException, InterruptedException {
+        for (String key : List.of("port", "raft-port", "metrics-port")) {
             String port = ConfigFiles.setting(paths.config(name), key);
-            String host = key.equals("port") ? address(name) : LOCALHOST;
+            String host = key.equals("metrics-port") ? LOCALHOST : address(name);
             // 0 is a free port, and -1 none.
             boolean fixed = port.matches("[1-9][0-9]*");
             if (!fixed || !staysTaken(host, Integer.parseInt(port))) {
                 continue;
+            }
+            if (isRecorded && !key.equals("metrics-port")) {
+                throw new CliException(
+                        ExitCode.IN_USE,
+                        "%s %s of %s is taken by another program, and the ports of a member cannot change: end that program"
+                                .formatted(key, port, name));
             }
             boolean known = name.equals("metadata1") && key.equals("port");
             if (known && isInUse) {

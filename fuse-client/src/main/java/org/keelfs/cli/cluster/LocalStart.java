@@ -21,7 +21,9 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Table;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.rpc.MemberList;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 /** One start of a local cluster, or of its missing processes. */
@@ -33,6 +35,11 @@ final class LocalStart {
 
     private final LocalCluster cluster;
     private final LocalProcesses processes;
+    private final LocalServers group;
+
+    /** The metadata servers that should run. */
+    private final List<String> servers;
+
     private final LocalCluster.Size size;
     private final Path password;
     private final long beganNs = System.nanoTime();
@@ -40,14 +47,20 @@ final class LocalStart {
     private long toldS;
 
     LocalStart(
-            LocalCluster cluster, LocalProcesses processes, LocalCluster.Size size, Path password) {
+            LocalCluster cluster,
+            LocalProcesses processes,
+            List<String> servers,
+            LocalCluster.Size size,
+            Path password) {
         this.cluster = cluster;
         this.processes = processes;
+        this.group = new LocalServers(cluster);
+        this.servers = servers;
         this.size = size;
         this.password = password;
     }
 
-    /** Storage nodes that did not start. */
+    /** Storage nodes and metadata servers that did not start. */
     List<String> failed() {
         return failed;
     }
@@ -63,13 +76,24 @@ final class LocalStart {
         var admin = ConfigFile.load(cluster.paths().admin(), AdminConfig.class);
         try (var server = new AdminConnection(admin)) {
             StatusReply status = await(server, "the metadata server");
+            while (!awaitedServers(status).isEmpty()) {
+                AdminConnection.pause();
+                status = await(server, String.join(" ", awaitedServers(status)));
+            }
+            if (servers.size() > 1) {
+                // The next command may find the first server dead.
+                MemberList.write(
+                        MemberList.fileBeside(admin.cert()),
+                        status.getMembersList().stream().map(MemberStatus::getMember).toList());
+            }
             if (!missing.isEmpty()) {
                 VolumeCommand.makeMain(server, size.replicas(), password);
                 for (String name : missing) {
                     startMount(name);
                 }
             }
-            while (heard(status) < size.nodes() - failed.size()) {
+            while (heard(status)
+                    < size.nodes() - failed.stream().filter(LocalStart::isNode).count()) {
                 AdminConnection.pause();
                 status = await(server, "storage nodes");
             }
@@ -93,22 +117,68 @@ final class LocalStart {
     }
 
     private void startServers() throws IOException, InterruptedException {
-        if (isMissing("metadata1")) {
-            boolean inUse = false;
-            for (String kind : List.of("node", "mount")) {
-                inUse |=
-                        cluster.files().names(kind).stream()
-                                .anyMatch(name -> processes.running(name) != 0);
+        for (String name : servers) {
+            if (isMissing(name)) {
+                startMetadataServer(name);
             }
-            cluster.renewPorts("metadata1", inUse);
-            processes.start("metadata1", "metadata-server");
         }
         for (int i = 1; i <= size.nodes(); i++) {
             String name = "node" + i;
             if (isMissing(name)) {
-                cluster.renewPorts(name, false);
+                cluster.renewPorts(name, false, false);
                 processes.start(name, "storage-node");
             }
+        }
+    }
+
+    private void startMetadataServer(String name) throws IOException, InterruptedException {
+        if (group.isWiped(name)) {
+            System.err.printf(
+                    "%1$s has no database. Is the disk mounted? If the database is lost: `keelfs metadata remove %1$s`, then up again%n",
+                    name);
+            onFailed(name);
+            return;
+        }
+        boolean inUse = false;
+        for (String kind : List.of("metadata", "node", "mount")) {
+            inUse |=
+                    cluster.files().names(kind).stream()
+                            .anyMatch(other -> processes.running(other) != 0);
+        }
+        cluster.renewPorts(name, inUse, group.hasFixedPorts(name));
+        group.maybeIntroduce(name);
+        processes.start(name, "metadata-server");
+    }
+
+    /** Metadata servers that are no members yet, or that still start. */
+    private List<String> awaitedServers(StatusReply status) {
+        if (servers.size() == 1) {
+            return List.of();
+        }
+        List<String> members =
+                status.getMembersList().stream().map(each -> each.getMember().getName()).toList();
+        return servers.stream()
+                .filter(name -> !failed.contains(name))
+                .filter(
+                        name ->
+                                !members.contains(name)
+                                        || (processes.hasStarted(name)
+                                                && !cluster.isListening(name)))
+                .toList();
+    }
+
+    private static boolean isNode(String name) {
+        return name.startsWith("node");
+    }
+
+    /** The start goes on without a storage node, and without a minority of the metadata servers. */
+    private void onFailed(String name) throws IOException {
+        failed.add(name);
+        List<String> members = group.members();
+        boolean hasMajority =
+                2 * members.stream().filter(failed::contains).count() < members.size();
+        if (!isNode(name) && !(servers.contains(name) && hasMajority)) {
+            throw new CliException(ExitCode.FAILURE, name + " did not start");
         }
     }
 
@@ -119,7 +189,7 @@ final class LocalStart {
             look(what);
             try {
                 // A connection that fails costs a hundred times as much as this look.
-                if (cluster.isListening("metadata1")) {
+                if (servers.stream().anyMatch(cluster::isListening)) {
                     return server.status();
                 }
             } catch (RpcException e) {
@@ -143,10 +213,7 @@ final class LocalStart {
     /** Looks for processes that did not start or have ended, and prints the progress. */
     private void look(String what) throws IOException, InterruptedException {
         for (String dead : processes.takeDead()) {
-            if (!dead.startsWith("node")) {
-                throw new CliException(ExitCode.FAILURE, dead + " did not start");
-            }
-            failed.add(dead);
+            onFailed(dead);
         }
         startServers();
         long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - beganNs);
@@ -192,7 +259,7 @@ final class LocalStart {
         MountPoint.removeDead(point);
         Files.createDirectories(point);
         Files.setPosixFilePermissions(point, PosixFilePermissions.fromString("rwxr-xr-x"));
-        cluster.renewPorts(name, false);
+        cluster.renewPorts(name, false, false);
         Files.writeString(file, point.toString());
         processes.start(name, "mount", "main", point.toString());
     }
@@ -203,9 +270,9 @@ final class LocalStart {
 
         System.out.println("Keelfs is up in " + cluster.directory());
         var table = new Table().left("PROCESS", "PID", "LOCATION", "LOG");
-        var servers = new ArrayList<>(List.of("metadata1"));
-        servers.addAll(cluster.files().names("node"));
-        for (String name : servers) {
+        var all = new ArrayList<>(servers);
+        all.addAll(cluster.files().names("node"));
+        for (String name : all) {
             String port = ConfigFiles.setting(cluster.paths().config(name), "port");
             String at = Endpoints.of(cluster.address(name), String.valueOf(port));
             table.add(name, pid(name), at, processes.log(name));

@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
         hidden = true,
         description = {
             "What scripts/up of a checkout runs.",
-            "Starts one metadata server, storage nodes and mounts as processes of their own, makes the volume"
+            "Starts metadata servers, storage nodes and mounts as processes of their own, makes the volume"
                     + " \"main\", and mounts it at DIR/mnt (with several mounts: DIR/mnt1, DIR/mnt2, ...). What"
                     + " runs already is left alone.",
             "Times and limits of all processes can be set by the environment, for example KEELFS_HEAL_AFTER=30s;"
@@ -32,6 +32,7 @@ import picocli.CommandLine.Spec;
         })
 public final class UpCommand implements Callable<Integer> {
     private static final int COUNT_MAX = 99;
+    private static final int METADATA_MAX = 5;
 
     @Spec @Nullable CommandSpec spec;
 
@@ -41,6 +42,12 @@ public final class UpCommand implements Callable<Integer> {
             defaultValue = "run",
             description = "Where everything is kept; default: ./run.")
     Path directory = Path.of("run");
+
+    @Option(
+            names = "--metadata",
+            paramLabel = "M",
+            description = "Metadata servers; default: 1, later as many as there are.")
+    @Nullable Integer metadataWanted;
 
     @Option(
             names = "--nodes",
@@ -106,9 +113,11 @@ public final class UpCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
-    /** Returns the storage nodes that did not start. */
+    /** Returns the servers that did not start. */
     private List<String> start(LocalCluster cluster) throws Exception {
         LocalCluster.Size size = size(cluster);
+        List<String> servers =
+                new LocalServers(cluster).grownTo(metadataWanted == null ? 0 : metadataWanted);
         cluster.requireNoFilesOfOthers();
         cluster.makeDirectories();
         cluster.remember(size);
@@ -116,8 +125,8 @@ public final class UpCommand implements Callable<Integer> {
         if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
             cluster.train();
         }
-        cluster.makeCertificates(size.nodes());
-        cluster.configure(size, racks);
+        cluster.makeCertificates(servers, size.nodes());
+        cluster.configure(servers, size, racks);
         Map<String, String> environment =
                 password.equals(cluster.paths().password())
                         ? Map.of()
@@ -125,7 +134,7 @@ public final class UpCommand implements Callable<Integer> {
         var processes = new LocalProcesses(cluster, environment);
         var abandon = new Thread(processes::abandon, "abandon");
         Runtime.getRuntime().addShutdownHook(abandon);
-        var start = new LocalStart(cluster, processes, size, password);
+        var start = new LocalStart(cluster, processes, servers, size, password);
         try {
             start.run();
         } catch (Exception e) {
@@ -138,6 +147,7 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private void checkNumbers() {
+        check("--metadata", metadataWanted, 1, METADATA_MAX);
         check("--nodes", nodesWanted, 1, COUNT_MAX);
         check("--racks", racks, 1, COUNT_MAX);
         check("--replicas", replicasWanted, 1, 7);

@@ -143,17 +143,17 @@ public record ConfigFiles(InstallPaths paths) {
      *
      * @param more settings, one in each line
      */
-    public void metadata(String host, int port, String more) throws IOException {
+    public void metadata(String name, String host, int port, String more) throws IOException {
         write(
-                "metadata1",
+                name,
                 "metadata-server",
-                "name: metadata1",
+                "name: " + name,
                 "host: " + quoted(host),
                 "port: " + port,
                 more,
                 "authority: " + quoted(paths.pki()),
-                "data-dir: " + quoted(paths.data().resolve("metadata1")),
-                identity("metadata1"));
+                "data-dir: " + quoted(paths.data().resolve(name)),
+                identity(name));
     }
 
     /** The storage node of a disk, or null. */

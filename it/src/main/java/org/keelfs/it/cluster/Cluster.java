@@ -61,6 +61,7 @@ public final class Cluster implements AutoCloseable {
     private final Thread atExit;
     private final List<Background> backgrounds = new ArrayList<>();
     private final PortRange ports = PortRange.reserve();
+    private final MetadataServers servers;
     private boolean closed;
 
     private Cluster(Builder builder, Path directory) {
@@ -83,6 +84,7 @@ public final class Cluster implements AutoCloseable {
                         "--racks", Integer.toString(builder.racks),
                         "--replicas", Integer.toString(builder.replicas),
                         "--mounts", Integer.toString(builder.mounts));
+        this.servers = new MetadataServers(this, builder.metadata);
         this.environment = new TreeMap<>(builder.settings);
         environment.put("KEELFS_CLASSPATH", classPath());
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
@@ -106,6 +108,7 @@ public final class Cluster implements AutoCloseable {
 
     /** Properties of a cluster. */
     public static final class Builder {
+        private int metadata = 1;
         private int nodes = 3;
         private int racks = RACKS_MAX;
         private int replicas = 3;
@@ -115,6 +118,12 @@ public final class Cluster implements AutoCloseable {
         private final Map<String, String> settings = new TreeMap<>();
 
         private Builder() {}
+
+        /** Number of metadata servers at the first start. */
+        public Builder metadata(int count) {
+            metadata = count;
+            return this;
+        }
 
         /** Number of storage nodes. */
         public Builder nodes(int count) {
@@ -190,6 +199,11 @@ public final class Cluster implements AutoCloseable {
         return directory;
     }
 
+    /** The metadata servers as a group: their leader, their members and their tables. */
+    public MetadataServers servers() {
+        return servers;
+    }
+
     /** Mount point of the only or the first mount. */
     public Path mount() {
         return mount(1);
@@ -228,8 +242,11 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Starts all parts that do not run. */
-    public Shell.Result tryUp() {
-        return script("up", upArguments, UP_TIMEOUT);
+    public Shell.Result tryUp(String... more) {
+        var arguments = new ArrayList<>(upArguments);
+        arguments.addAll(List.of(more));
+        arguments.addAll(servers.beforeUp());
+        return script("up", arguments, UP_TIMEOUT);
     }
 
     /**
@@ -243,8 +260,8 @@ public final class Cluster implements AutoCloseable {
     }
 
     /** Starts all parts that do not run. Fails with the whole output. */
-    public String up() {
-        return tryUp().orThrow();
+    public String up(String... more) {
+        return tryUp(more).orThrow();
     }
 
     /**
@@ -484,6 +501,7 @@ public final class Cluster implements AutoCloseable {
             }
         } finally {
             endEverything();
+            servers.close();
             ports.close();
             removeExitHook();
             if (interrupted) {

@@ -1,0 +1,214 @@
+package org.keelfs.it.cluster;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import org.awaitility.core.ConditionTimeoutException;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.config.TlsFiles;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.rocksdb.RocksDBException;
+
+/**
+ * The metadata servers of a {@link Cluster}, as a group. This class asks each server directly, so
+ * the answers do not depend on how commands find the leader. {@link Cluster} kills, pauses and
+ * stops a server by its name. Used by one thread at a time.
+ */
+public final class MetadataServers {
+    /** An election takes seconds. The rest is for starts of JVMs on a busy host. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(90);
+
+    /** A paused server costs each search for the leader this time. */
+    private static final long CALL_TIMEOUT_MS = 1_500;
+
+    /** The leader hears from each follower several times in this time. */
+    private static final long SILENT_MS = 1_000;
+
+    private final Cluster cluster;
+    private final int count;
+    private @Nullable RpcTransport transport;
+
+    /** A server that takes calls. */
+    private record Leader(String name, FindLeaderReply view) {}
+
+    MetadataServers(Cluster cluster, int count) {
+        this.cluster = cluster;
+        this.count = count;
+    }
+
+    /** Returns the options of {@code up} for the servers. Later starts keep the members. */
+    List<String> beforeUp() {
+        return count == 1 || Files.exists(cluster.config("metadata" + count))
+                ? List.of()
+                : List.of("--metadata", Integer.toString(count));
+    }
+
+    /** Waits until a server takes calls, and returns its name. */
+    public String leader() {
+        return awaitLeader("a leader", _ -> true).name();
+    }
+
+    /** Waits until another server than this one takes calls, and returns its name. */
+    public String leaderAfter(String old) {
+        return awaitLeader("a leader after " + old, leader -> !leader.name().equals(old)).name();
+    }
+
+    /** The names of all members, as the leader knows them. */
+    public List<String> members() {
+        return awaitLeader("a leader", _ -> true).view().getMembersList().stream()
+                .map(member -> member.getName())
+                .toList();
+    }
+
+    /** The members that do not lead. */
+    public List<String> followers() {
+        String leader = leader();
+        return members().stream().filter(name -> !name.equals(leader)).toList();
+    }
+
+    /** Starts a server that has ended, and waits until all members have caught up. */
+    public void start(String name) {
+        cluster.startServer(name);
+        var _ = await(name + " to answer", () -> view(name));
+        awaitCaughtUp();
+    }
+
+    /** Waits until the leader hears all members, and none of them lags. */
+    public void awaitCaughtUp() {
+        var _ =
+                await(
+                        "all members to catch up",
+                        () ->
+                                findLeader()
+                                        .flatMap(leader -> status(leader.name()))
+                                        .filter(
+                                                status ->
+                                                        status.getMembersList().stream()
+                                                                .allMatch(
+                                                                        MetadataServers
+                                                                                ::hasCaughtUp)));
+    }
+
+    private static boolean hasCaughtUp(MemberStatus member) {
+        return member.getSilentMs() < SILENT_MS && member.getLagEntries() == 0;
+    }
+
+    /**
+     * Fails unless all members have the same rows. Programs must be quiet. The servers run on, so
+     * the comparison is repeated until it meets a moment without a commit.
+     */
+    public void assertEqualTables() {
+        awaitCaughtUp();
+        List<String> members = members();
+        Map<String, Object> digests = new TreeMap<>();
+        try {
+            Cluster.await(TIMEOUT, "equal tables", () -> readEqual(members, digests));
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError("the servers have different tables: " + digests, e);
+        }
+    }
+
+    private boolean readEqual(List<String> members, Map<String, Object> digests) {
+        for (String name : members) {
+            try {
+                digests.put(name, TableDigest.of(cluster.data(name).resolve("store")));
+            } catch (RocksDBException e) {
+                // A compaction may remove a file during the read.
+                digests.put(name, e);
+                return false;
+            }
+        }
+        return digests.values().stream().distinct().count() == 1;
+    }
+
+    private Leader awaitLeader(String what, Predicate<Leader> wanted) {
+        return await(what, () -> findLeader().filter(wanted));
+    }
+
+    private static <T> T await(String what, Supplier<Optional<T>> search) {
+        var found = new AtomicReference<Optional<T>>(Optional.empty());
+        Cluster.await(TIMEOUT, what, () -> found.updateAndGet(_ -> search.get()).isPresent());
+        return found.get().orElseThrow();
+    }
+
+    private Optional<Leader> findLeader() {
+        return cluster.parts().stream()
+                .filter(part -> part.startsWith("metadata") && cluster.pid(part).isPresent())
+                .flatMap(name -> view(name).map(view -> new Leader(name, view)).stream())
+                .filter(server -> server.view().getIncarnation() != 0)
+                .findFirst();
+    }
+
+    private Optional<FindLeaderReply> view(String name) {
+        return ask(
+                name,
+                RpcMethod.FIND_LEADER,
+                FindLeaderRequest.getDefaultInstance(),
+                FindLeaderReply.parser());
+    }
+
+    private Optional<StatusReply> status(String name) {
+        return ask(
+                name, RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+    }
+
+    /** Returns nothing if the call fails. */
+    private <M extends MessageLite> Optional<M> ask(
+            String name, RpcMethod method, MessageLite request, Parser<M> parser) {
+        String host = ConfigFiles.setting(cluster.config(name), "host");
+        int port = Integer.parseInt(ConfigFiles.setting(cluster.config(name), "port"));
+        try (RpcClient server = transport().connect(host, port, Role.METADATA, 1)) {
+            RpcReply reply = server.call(method, request, CALL_TIMEOUT_MS).join();
+            try {
+                return Optional.of(reply.decode(parser));
+            } finally {
+                reply.release();
+            }
+        } catch (CompletionException _) {
+            return Optional.empty();
+        }
+    }
+
+    private RpcTransport transport() {
+        if (transport == null) {
+            var admin = ConfigFile.load(cluster.config("admin"), AdminConfig.class);
+            var identity = TlsFiles.load(admin.ca(), admin.cert(), admin.key(), Role.ADMIN);
+            try {
+                transport = new RpcTransport(identity, RpcConfig.DEFAULT);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+        return transport;
+    }
+
+    void close() {
+        if (transport != null) {
+            transport.close();
+        }
+    }
+}
