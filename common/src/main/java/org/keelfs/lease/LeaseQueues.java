@@ -115,9 +115,9 @@ final class LeaseQueues {
     }
 
     /** Grants the request now, or puts it into the queues. */
-    void enter(LeaseRequest request, boolean atOnce, long nowNs, LeaseEffects out) {
+    void enter(LeaseRequest request, long nowNs, LeaseEffects out) {
         request.session.onUse(request.needs);
-        if (atOnce || passesAtOnce(request)) {
+        if (passesAtOnce(request)) {
             grant(request, nowNs, out);
         } else {
             Invariant.check(
@@ -167,7 +167,10 @@ final class LeaseQueues {
     @Nullable HeldLease tryGrant(LeaseSession session, Leasable id, LeaseMode mode) {
         LeasedInode inode = inodes.get(id);
         HeldLease own = inode == null ? null : inode.of(session);
-        if (own != null && own.recallKeep == null && own.mode.covers(mode)) {
+        if (inode != null
+                && own != null
+                && own.recallKeep == null
+                && inode.ownLeaseSuffices(session, kindOf(mode))) {
             return own;
         }
         boolean room = session.leases.size() < config.leasesPerSessionMax();
@@ -219,11 +222,6 @@ final class LeaseQueues {
             drop(lease);
             touch(lease.object);
         }
-    }
-
-    boolean isChangedByOthers(LeaseSession session, InodeId id) {
-        LeasedInode inode = inodes.get(id);
-        return inode != null && inode.isChanging(session);
     }
 
     boolean isContended(InodeId id, long nowNs) {
@@ -305,7 +303,7 @@ final class LeaseQueues {
     }
 
     /** Makes {@link #settle} look at the queue of this inode again. */
-    private void touch(Leasable id) {
+    void touch(Leasable id) {
         touched.add(id);
     }
 

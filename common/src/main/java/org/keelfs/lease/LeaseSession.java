@@ -11,6 +11,9 @@ import org.keelfs.model.SessionId;
 final class LeaseSession {
     final SessionId id;
 
+    /** The session's own term, and the margin. After this silence its mount uses no lease. */
+    final long silenceNs;
+
     /** The lease that the session used longest ago is first: each look at a lease moves it back. */
     final Map<Leasable, HeldLease> leases = new LinkedHashMap<>(16, 0.75f, true);
 
@@ -32,8 +35,9 @@ final class LeaseSession {
     /** The end of the session is being recorded. */
     boolean evicting;
 
-    LeaseSession(SessionId id, long nowNs) {
+    LeaseSession(SessionId id, long silenceNs, long nowNs) {
         this.id = id;
+        this.silenceNs = silenceNs;
         heardNs = nowNs;
         progressNs = nowNs;
     }
@@ -68,15 +72,15 @@ final class LeaseSession {
 
     long silenceDeadlineNs(LeaseTableConfig config) {
         if (condemned) {
-            return heardNs + config.silenceNs();
+            return heardNs + silenceNs;
         }
         Long sinceNs = recalled.isEmpty() ? wantedNs : Long.valueOf(oldestRecallNs());
         if (sinceNs == null) {
-            return heardNs + config.abandonNs();
+            return heardNs + Math.max(config.abandonNs(), silenceNs);
         }
         // A session that was silent for long may just have woken up: it gets the time of one
         // recall.
-        return Math.max(heardNs + config.silenceNs(), sinceNs + config.recallRepeatNs());
+        return Math.max(heardNs + silenceNs, sinceNs + config.recallRepeatNs());
     }
 
     long stallDeadlineNs(LeaseTableConfig config) {

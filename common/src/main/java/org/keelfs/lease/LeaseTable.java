@@ -18,7 +18,7 @@ import org.keelfs.model.SessionId;
 public final class LeaseTable {
     private static final String UNRETURNED = "it did not return leases or locks";
 
-    /** A session that renews may reclaim for this many times {@link LeaseTableConfig#silenceNs}. */
+    /** A session that renews may reclaim for this many times its term and margin. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
     /** Files that a mount flushes together on a slow line. */
@@ -29,7 +29,7 @@ public final class LeaseTable {
     private final LeaseQueues queues;
     private final LongSupplier lastEpoch;
     private long lastOrder;
-    private long graceCapNs;
+    private long restartedNs;
     private long lastEviction;
 
     /**
@@ -43,27 +43,30 @@ public final class LeaseTable {
         this.lastEpoch = lastEpoch;
     }
 
+    /** A new session begins, with the term of this table. */
     public void onOpen(SessionId session, long nowNs) {
-        Invariant.check(
-                sessions.put(session, new LeaseSession(session, nowNs)) == null,
-                "a session opened twice");
+        var opened = new LeaseSession(session, config.termNs() + config.marginNs(), nowNs);
+        Invariant.check(sessions.put(session, opened) == null, "a session opened twice");
     }
 
     /**
      * The server has restarted, and these sessions may still hold leases. The table grants no other
      * leases until each session has reclaimed, or was silent for too long.
+     *
+     * @param onRecord the term that each session was given
      */
-    public void onRestart(List<SessionId> onRecord, long nowNs) {
+    public void onRestart(Map<SessionId, Long> onRecord, long nowNs) {
         Invariant.check(sessions.isEmpty(), "a restart with open sessions");
-        for (SessionId id : onRecord) {
-            LeaseSession session = new LeaseSession(id, nowNs);
+        for (var term : onRecord.entrySet()) {
+            var session =
+                    new LeaseSession(term.getKey(), term.getValue() + config.marginNs(), nowNs);
             session.reclaiming = true;
-            sessions.put(id, session);
+            sessions.put(session.id, session);
         }
         if (!onRecord.isEmpty()) {
             queues.beginGrace();
         }
-        graceCapNs = nowNs + RECLAIM_TERMS_MAX * config.silenceNs();
+        restartedNs = nowNs;
     }
 
     /** The sessions that this one waits for, by the inode whose lease it needs. */
@@ -202,17 +205,10 @@ public final class LeaseTable {
      *
      * @param token the driver's number for the request, not in use
      * @param needs at most one for each inode; all of them RECALL_OTHERS (a command), or none
-     * @param answeredBefore whether the server answered this command before its restart, and the
-     *     session sends it again. Such a command passes at once, because other sessions got their
-     *     leases after it.
      */
     public void onRequest(
-            long token,
-            SessionId session,
-            List<LeaseNeed> needs,
-            boolean answeredBefore,
-            long nowNs,
-            LeaseEffects out) {
+            long token, SessionId session, List<LeaseNeed> needs, long nowNs, LeaseEffects out) {
+
         LeaseSession s = sessions.get(session);
         boolean mixed =
                 needs.stream().anyMatch(n -> n.kind().isCommand())
@@ -223,7 +219,7 @@ public final class LeaseTable {
             return;
         }
         LeaseRequest request = new LeaseRequest(token, s, needs, ++lastOrder);
-        queues.enter(request, answeredBefore && s.reclaiming, nowNs, out);
+        queues.enter(request, nowNs, out);
         queues.settle(nowNs, out);
     }
 
@@ -244,13 +240,17 @@ public final class LeaseTable {
      * @return the lease, or null when another session has a conflicting one
      */
     public @Nullable LeaseState onReclaim(
-            SessionId session, InodeId id, LeaseMode mode, long nowNs) {
+            SessionId session, InodeId id, LeaseMode mode, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
         if (s == null || s.isOver() || !s.reclaiming || !queues.isGrace()) {
             return null;
         }
         s.heardNs = nowNs;
-        return stateOf(queues.grantAtOnce(s, id, mode));
+        LeaseState state = stateOf(queues.grantAtOnce(s, id, mode));
+        // A command that came before this lease need not wait for the other sessions.
+        queues.touch(id);
+        queues.settle(nowNs, out);
+        return state;
     }
 
     private static @Nullable LeaseState stateOf(@Nullable HeldLease lease) {
@@ -307,19 +307,10 @@ public final class LeaseTable {
         return lease == null ? LeaseState.none(id) : lease.state();
     }
 
-    /**
-     * The command of this request is applied, or never will be. Other sessions may get leases on
-     * its inodes again.
-     */
+    /** The command of this request is durable, or never will be. Its inodes may be read again. */
     public void onApplied(long token, long nowNs, LeaseEffects out) {
         queues.applied(token);
         queues.settle(nowNs, out);
-    }
-
-    /** Whether a command of another session has this inode, until its {@link #onApplied}. */
-    public boolean isChangedByOthers(SessionId session, InodeId id) {
-        LeaseSession s = sessions.get(session);
-        return s != null && queues.isChangedByOthers(s, id);
     }
 
     /** The last epoch that was drawn before the last eviction; 0 when there was none. */
@@ -471,9 +462,14 @@ public final class LeaseTable {
         queues.settle(nowNs, out);
     }
 
-    /** Renewals extend this time only up to a limit, because all other sessions wait. */
+    /**
+     * Renewals extend this time only up to a limit, because all other sessions wait. A mount does
+     * not extend its leases before it has reclaimed them.
+     */
     private long reclaimDeadlineNs(LeaseSession session) {
-        return Math.min(graceCapNs, session.heardNs + config.silenceNs());
+        return Math.min(
+                restartedNs + RECLAIM_TERMS_MAX * session.silenceNs,
+                session.heardNs + session.silenceNs);
     }
 
     private void maybeEndGrace() {

@@ -3,7 +3,8 @@ package org.keelfs.lease;
 /**
  * Times and limits of the server's lease table. Durations are in nanoseconds.
  *
- * @param termNs a session stops using its leases this long after its last renewal, by its own clock
+ * @param termNs a new session stops using its leases this long after its last renewal, by its own
+ *     clock
  * @param marginNs the server waits this much longer, because clocks run at slightly different
  *     speeds
  * @param stallNs a session that renews is evicted when it neither returns a recalled lease nor
@@ -33,10 +34,5 @@ public record LeaseTableConfig(
                 || leasesMax <= 0) {
             throw new IllegalArgumentException("bad lease settings");
         }
-    }
-
-    /** A silent session is evicted after this time when another session needs its leases. */
-    public long silenceNs() {
-        return termNs + marginNs;
     }
 }

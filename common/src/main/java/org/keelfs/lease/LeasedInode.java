@@ -22,7 +22,7 @@ final class LeasedInode {
     final Leasable id;
     final List<HeldLease> holders = new ArrayList<>(1);
 
-    /** Sessions whose commands on this inode are being applied, once for each command. */
+    /** Sessions whose commands on this inode are not durable yet, once for each command. */
     final List<LeaseSession> applying = new ArrayList<>(0);
 
     /** Waiting requests by {@link LeaseRequest#order}. To be read only. */
@@ -58,7 +58,10 @@ final class LeasedInode {
         }
         return switch (kind) {
             // During a recall the mount cannot keep a new grant, but can use the answer once.
-            case READ, RECALL_WRITER -> true;
+            // Only under WRITE may a session see its own command early: no other session can see
+            // the older state, also if a failover loses the command until it is sent again.
+            case READ -> own.mode == LeaseMode.WRITE || applying.isEmpty();
+            case RECALL_WRITER -> true;
             case WRITE -> own.mode == LeaseMode.WRITE && own.recallKeep == null;
             case RECALL_OTHERS -> own.mode == LeaseMode.WRITE;
         };
@@ -79,7 +82,7 @@ final class LeasedInode {
                 return true;
             }
         }
-        return !kind.isCommand() && isChanging(session);
+        return !kind.isCommand() && !applying.isEmpty();
     }
 
     /** The other sessions for which a waiting request waits here. */
@@ -96,16 +99,6 @@ final class LeasedInode {
         }
         blockers.remove(waiting.session.id);
         return blockers;
-    }
-
-    /** Whether a command of another session is being applied. A read might then show old state. */
-    boolean isChanging(LeaseSession session) {
-        for (LeaseSession other : applying) {
-            if (!other.id.equals(session.id)) {
-                return true;
-            }
-        }
-        return false;
     }
 
     void invariants() {

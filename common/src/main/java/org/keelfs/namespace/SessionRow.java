@@ -14,6 +14,8 @@ import org.keelfs.model.SessionId;
  * @param answeredSequence the last command that is answered
  * @param acknowledgedSequence the session has the answers up to this command, so they are deleted
  * @param pool inode numbers that the session may give to new inodes
+ * @param leaseTermMs the term that the mount learned with this session. Every later server waits
+ *     for this term, whatever its own setting is.
  */
 public record SessionRow(
         SessionId id,
@@ -23,7 +25,8 @@ public record SessionRow(
         byte[] certificate,
         long answeredSequence,
         long acknowledgedSequence,
-        InodePool pool) {
+        InodePool pool,
+        int leaseTermMs) {
     /** State of a session. It only moves forward. */
     public enum State {
         /** The session may submit commands and hold leases. */
@@ -36,7 +39,7 @@ public record SessionRow(
 
     /** An open session without an identity, which commands do not read. */
     public static SessionRow open(SessionId id, int volume, InodePool pool) {
-        return new SessionRow(id, new byte[0], volume, State.OPEN, new byte[0], 0, 0, pool);
+        return new SessionRow(id, new byte[0], volume, State.OPEN, new byte[0], 0, 0, pool, 0);
     }
 
     public SessionRow withState(State newState) {
@@ -53,6 +56,14 @@ public record SessionRow(
 
     private SessionRow with(State newState, long answered, long acknowledged, InodePool newPool) {
         return new SessionRow(
-                id, mountId, volume, newState, certificate, answered, acknowledged, newPool);
+                id,
+                mountId,
+                volume,
+                newState,
+                certificate,
+                answered,
+                acknowledged,
+                newPool,
+                leaseTermMs);
     }
 }

@@ -15,8 +15,6 @@ public enum RpcMethod {
     CLOSE_SESSION(3),
     /** SubmitRequest, SubmitReply. */
     SUBMIT(4),
-    /** ForceRequest, ForceReply. */
-    SYNC(5),
     /** LookupRequest, LookupReply. */
     LOOKUP(6),
     /** GetInodeRequest, GetInodeReply. */
@@ -27,6 +25,8 @@ public enum RpcMethod {
     ACQUIRE_LEASE(9),
     /** AcquireLeasesRequest, AcquireLeasesReply. */
     ACQUIRE_LEASES(114),
+    /** ReclaimLeasesRequest, ReclaimLeasesReply. */
+    RECLAIM_LEASES(115),
     /** ReturnLeaseRequest, ReturnLeaseReply. */
     RETURN_LEASE(10),
     /** ReturnLeasesRequest, ReturnLeasesReply. */

@@ -262,6 +262,7 @@ final class RowMessages {
                 .setCertificate(ByteString.copyFrom(row.certificate()))
                 .setAnsweredSequence(row.answeredSequence())
                 .setAcknowledgedSequence(row.acknowledgedSequence())
+                .setLeaseTermMs(row.leaseTermMs())
                 .setPool(
                         Rows.Session.InodePool.newBuilder()
                                 .setNext(row.pool().next())
@@ -290,7 +291,8 @@ final class RowMessages {
                 in.getCertificate().toByteArray(),
                 in.getAnsweredSequence(),
                 in.getAcknowledgedSequence(),
-                new InodePool(pool.getNext(), pool.getEnd(), pool.getSpare(), pool.getSpareEnd()));
+                new InodePool(pool.getNext(), pool.getEnd(), pool.getSpare(), pool.getSpareEnd()),
+                in.getLeaseTermMs());
     }
 
     static byte[] encode(VolumeRow row) {

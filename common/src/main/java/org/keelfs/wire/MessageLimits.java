@@ -25,6 +25,9 @@ public final class MessageLimits {
      */
     public static final int HAND_OVERS_MAX = 16_384;
 
+    /** Leases of one RECLAIM_LEASES; 13 bytes each. */
+    public static final int RECLAIMS_MAX = 4_096;
+
     /** Leases of one RETURN_LEASES. */
     public static final int RETURNS_MAX = 512;
 

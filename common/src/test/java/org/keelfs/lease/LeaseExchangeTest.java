@@ -247,7 +247,7 @@ final class LeaseExchangeTest {
                     });
             send(
                     call,
-                    () -> net.table.onRequest(token, id, List.of(need), false, 1, net),
+                    () -> net.table.onRequest(token, id, List.of(need), 1, net),
                     () -> {
                         if (net.requests.remove(token) != null) {
                             net.table.onCancel(token, 1, net);

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
@@ -96,7 +97,7 @@ class LeaseTableMadeTest {
 
     @Test
     void whileOthersReclaimItIsGrantedAllTheSame() {
-        table.onRestart(List.of(A, B), SECOND);
+        table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), SECOND);
         assertNull(table.tryGrant(A, new InodeId(10), LeaseMode.WRITE));
         assertEquals(LeaseMode.WRITE, made(A, 10));
     }

@@ -79,7 +79,7 @@ class LeaseTableTest {
 
     @CanIgnoreReturnValue
     private long ask(SessionId session, LeaseNeed... needs) {
-        table.onRequest(++token, session, List.of(needs), false, now, out);
+        table.onRequest(++token, session, List.of(needs), now, out);
         table.invariants();
         return token;
     }
@@ -360,7 +360,7 @@ class LeaseTableTest {
             assertTrue(out.evictions.isEmpty());
             assertFalse(table.onRenew(A, 0, false, now, out));
             ask(B, LeaseNeed.write(FILE));
-            now += CONFIG.silenceNs() - 1;
+            now += 35 * SECOND - 1;
             table.onTick(now, out);
             assertTrue(out.evictions.isEmpty());
             now += 1;
@@ -385,11 +385,11 @@ class LeaseTableTest {
     class Restart {
         @Test
         void nothingIsGrantedBeforeAllHaveReclaimed() {
-            table.onRestart(List.of(A, B), now);
+            table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
             open(C);
             ask(C, LeaseNeed.read(FILE));
-            assertNotNull(table.onReclaim(A, FILE, LeaseMode.WRITE, now));
-            assertNull(table.onReclaim(B, FILE, LeaseMode.READ, now));
+            assertNotNull(table.onReclaim(A, FILE, LeaseMode.WRITE, now, out));
+            assertNull(table.onReclaim(B, FILE, LeaseMode.READ, now, out));
             assertTrue(table.onRenew(A, 0, true, now, out));
             assertEffects();
             assertTrue(table.onRenew(B, 0, true, now, out));
@@ -399,7 +399,7 @@ class LeaseTableTest {
 
         @Test
         void whoDoesNotComeBackIsEvicted() {
-            table.onRestart(List.of(A), now);
+            table.onRestart(Map.of(A, 30 * SECOND), now);
             open(B);
             ask(B, LeaseNeed.write(FILE));
             now = table.nextDeadlineNs();
@@ -411,12 +411,12 @@ class LeaseTableTest {
         }
 
         @Test
-        void commandsSentAgainDoNotWaitForTheOthers() {
-            table.onRestart(List.of(A, B), now);
+        void aCommandUnderAReclaimedLeaseDoesNotWaitForTheOthers() {
+            table.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
             ask(A, LeaseNeed.clear(DIRECTORY));
             assertEffects();
-            table.onRequest(++token, A, List.of(LeaseNeed.clear(DIRECTORY)), true, now, out);
-            assertEffects("granted 2");
+            assertNotNull(table.onReclaim(A, DIRECTORY, LeaseMode.WRITE, now, out));
+            assertEffects("granted 1");
             assertTrue(table.isReclaiming(A));
         }
     }
@@ -532,7 +532,7 @@ class LeaseTableTest {
                 needs.add(new LeaseNeed(new InodeId(1 + (first + i) % 4), kind));
             }
             waiting.put(++token, session);
-            table.onRequest(token, session, needs, false, now, this);
+            table.onRequest(token, session, needs, now, this);
         }
 
         private void answer(SessionId session) {

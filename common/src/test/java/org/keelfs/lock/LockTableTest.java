@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.errorprone.annotations.CanIgnoreReturnValue;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
@@ -156,9 +157,9 @@ final class LockTableTest {
             for (int i = 0; i < 2; i++) {
                 assertTrue(leases.onRenew(A, 0, false, now, out));
                 assertEquals(Status.WAITING, lock(posix(B, 5, 5), FILE, true).status());
-                assertEquals(now + TIMES.silenceNs(), leases.nextDeadlineNs());
+                assertEquals(now + 35 * SECOND, leases.nextDeadlineNs());
             }
-            assertEquals(List.of("evict s1"), after(TIMES.silenceNs()));
+            assertEquals(List.of("evict s1"), after(35 * SECOND));
         }
 
         @Test
@@ -274,7 +275,7 @@ final class LockTableTest {
         @Test
         void neverMovesWithTheLeaseOfTheFile() {
             lock(posix(A, 0, 9), FILE, true);
-            leases.onRequest(1, B, List.of(LeaseNeed.write(FILE)), false, now, out);
+            leases.onRequest(1, B, List.of(LeaseNeed.write(FILE)), now, out);
             assertEquals(List.of("lease 1"), out.take());
             assertEquals(A, table.delegatedTo(FILE));
             lock(posix(C, 0, 9), FILE, true);
@@ -326,7 +327,7 @@ final class LockTableTest {
                 assertFalse(after(SECOND).contains("evict s1"));
             }
             assertFalse(leases.isOpen(A));
-            assertEquals(List.of("evict s1"), after(TIMES.silenceNs()));
+            assertEquals(List.of("evict s1"), after(35 * SECOND));
             assertEquals(Status.RECALLING, lock(posix(B, 0, 9), FILE, true).status());
             leases.onEvicted(A, now, out);
             table.onSessionEnd(A, out);
@@ -391,7 +392,7 @@ final class LockTableTest {
         @BeforeEach
         void restart() {
             List.of(A, B, C).forEach(session -> leases.onClose(session, now, out));
-            leases.onRestart(List.of(A, B), now);
+            leases.onRestart(Map.of(A, 30 * SECOND, B, 30 * SECOND), now);
         }
 
         private void endGrace() {

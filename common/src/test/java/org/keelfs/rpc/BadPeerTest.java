@@ -37,8 +37,8 @@ import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.FrameCodec;
+import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.keelfs.wire.proto.RpcProto.RpcHeader;
 
 /**
@@ -164,7 +164,7 @@ class BadPeerTest {
     @Test
     void twoRequestsOfOneIdEndTheConnection() throws Exception {
         try (var bad = handshaken()) {
-            var request = request(RpcMethod.SYNC, 7);
+            var request = request(RpcMethod.SEALED, 7);
             send(bad, request);
             send(bad, request);
             assertEnds(bad);
@@ -253,7 +253,7 @@ class BadPeerTest {
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
                         RpcAuthority.METADATA_SERVER,
                         request -> {
-                            var _ = request.decode(SyncRequest.parser());
+                            var _ = request.decode(SealedRequest.parser());
                             answer(request);
                         });
         good = near.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 1);
@@ -309,8 +309,8 @@ class BadPeerTest {
         try (var one = handshaken();
                 var other = handshaken()) {
             for (int id = 0; id < 1_500; id++) {
-                send(one, request(RpcMethod.SYNC, id));
-                send(other, request(RpcMethod.SYNC, id));
+                send(one, request(RpcMethod.SEALED, id));
+                send(other, request(RpcMethod.SEALED, id));
             }
             await().until(() -> far.budgets().requests().total() == 2 * MIB);
             send(one, request(RpcMethod.STATFS, 1_500));
@@ -329,7 +329,7 @@ class BadPeerTest {
 
     private static void answer(RpcRequest request) {
         switch (request.method()) {
-            case SYNC -> {} // Never answered.
+            case SEALED -> {} // Never answered.
             case LOOKUP ->
                     request.reply(
                             StatfsRequest.getDefaultInstance(),

@@ -127,7 +127,7 @@ class SlowCallTest {
         var echo =
                 peer.call(
                         RpcMethod.SECTORS, BODY, List.of(new TestPayload(LONG_BYTES)), TIMEOUT_MS);
-        var unanswered = peer.call(RpcMethod.SYNC, BODY, TIMEOUT_MS);
+        var unanswered = peer.call(RpcMethod.SEALED, BODY, TIMEOUT_MS);
         RpcReply reply = echo.get();
         assertEquals(LONG_BYTES, reply.payload().length());
         reply.release();

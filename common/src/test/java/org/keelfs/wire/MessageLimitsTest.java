@@ -45,6 +45,7 @@ class MessageLimitsTest {
                     Map.entry("SubmitRequest.commands", CommandQueue.BATCH_COMMANDS_MAX),
                     Map.entry("ReturnLeaseRequest.hand_overs", MessageLimits.HAND_OVERS_MAX),
                     Map.entry("ReturnLeasesRequest.returns", MessageLimits.RETURNS_MAX),
+                    Map.entry("ReclaimLeasesRequest.leases", MessageLimits.RECLAIMS_MAX),
                     Map.entry("RecallRequest.recalls", MessageLimits.RECALLS_MAX),
                     Map.entry("LockSet.locks", 2 * LockTableConfig.RANGES_MAX),
                     Map.entry("LayoutRequest.wants", MessageLimits.LAYOUTS_MAX),

@@ -49,16 +49,20 @@ public record MetadataConfig(
         @Setting(doc = "Certificate of the cluster's authority (PEM)") Path ca,
         @Setting(doc = "Certificate of this server (PEM)") Path cert,
         @Setting(doc = "Private key of this server (PEM)") Path key,
-        @Setting(doc = "Term of leases after a renewal", value = "30s", min = 1, max = 86_400_000)
+        @Setting(
+                        doc = "Term of leases after a renewal; an open session keeps its term",
+                        value = "10s",
+                        min = 1,
+                        max = 86_400_000)
                 int leaseTermMs,
         @Setting(
                         doc = "Bound on the drift of clock rates over a lease term",
-                        value = "5s",
+                        value = "2s",
                         max = 86_400_000)
                 int leaseMarginMs,
         @Setting(
                         doc = "Interval at which mounts renew their sessions",
-                        value = "5s",
+                        value = "2s",
                         min = 1,
                         max = 86_400_000)
                 int renewMs,

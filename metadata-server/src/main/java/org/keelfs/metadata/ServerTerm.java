@@ -223,7 +223,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var missedWrites = new MissedWriteTracker(log, clock, table, nodes);
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
-        var leases = new LeaseDriver(table, log, clock, ends, neighbours, executor);
+        var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
@@ -383,7 +383,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                                         .toList());
         rows.forEach(row -> sessions.add(row));
         List<SessionId> ids = rows.stream().map(SessionRow::id).toList();
-        leases.restart(ids);
+        leases.restart(rows);
         if (!ids.isEmpty()) {
             LOG.info("Sessions {} may reclaim their leases", ids);
         }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.nio.file.Path;
@@ -50,6 +51,16 @@ final class OtherVolumeTest {
         int errno = stranger.submit(TestServer.truncateCommand(file)).getResults(0).getErrno();
         assertEquals(Errno.ESTALE.number(), errno);
         assertNull(owner.recalls.poll(200, TimeUnit.MILLISECONDS));
+    }
+
+    @Test
+    void itReclaimsNoLease() throws Exception {
+        server.changed.put("lease-margin-ms", "60000");
+        server.restart();
+        stranger.reconnect();
+        owner.reconnect();
+        assertFalse(stranger.reclaim(file));
+        assertTrue(owner.reclaim(file));
     }
 
     @Test

@@ -9,6 +9,7 @@ import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.awaitility.Awaitility;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
@@ -38,6 +40,8 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.*;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.NodeProto.Hint;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
@@ -383,6 +387,29 @@ final class TestServer implements AutoCloseable {
                     RpcMethod.ACQUIRE_LEASE,
                     acquireRequest(inode, mode),
                     AcquireLeaseReply.parser());
+        }
+
+        /** Learns the incarnation of a restarted server. */
+        void reconnect() {
+            incarnation =
+                    Awaitility.await()
+                            .pollInterval(Duration.ofMillis(20))
+                            .ignoreExceptions()
+                            .until(
+                                    () -> renew(false).getServerIncarnation(),
+                                    known -> known != incarnation);
+        }
+
+        /** Whether the server grants WRITE again. */
+        boolean reclaim(long inode) {
+            var request =
+                    ReclaimLeasesRequest.newBuilder()
+                            .setSession(session)
+                            .setServerIncarnation(incarnation);
+            request.addLeasesBuilder().setInode(inode).setWrite(true);
+            return ask(RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser())
+                            .getGenerations(0)
+                    != 0;
         }
 
         AcquireLeaseRequest acquireRequest(long inode, LeaseMode mode) {

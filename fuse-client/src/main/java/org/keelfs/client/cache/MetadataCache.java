@@ -239,7 +239,8 @@ public final class MetadataCache {
     }
 
     /**
-     * The server may have lost an entry that was listed, and may give its position to another name.
+     * The server may have lost an entry of this mount that was listed early, and may give its
+     * position to another name.
      */
     public void onServerRestarted() {
         filters.invalidateAll();

@@ -3,13 +3,17 @@ package org.keelfs.client.lease;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
-import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,39 +34,53 @@ final class LeaseReclaim {
         this.server = server;
     }
 
+    private record Held(InodeId inode, LeaseEntry entry, LeaseMode mode) {}
+
     void run(Map<InodeId, LeaseEntry> entries) {
-        List<Runnable> reclaims = new ArrayList<>();
+        List<Held> held = new ArrayList<>();
         for (var e : entries.entrySet()) {
-            LeaseMode held = e.getValue().holder.mode();
-            // The server grants the lease on a new inode when it gets the create command.
-            if (held != LeaseMode.NONE && !e.getValue().holder.isGrantPending()) {
-                reclaims.add(() -> reclaim(e.getKey(), e.getValue(), held));
+            try (LeaseEntry entry = e.getValue().lock()) {
+                // The server grants the lease on a new inode when it answers the create command.
+                if (entry.holder.mode() != LeaseMode.NONE && !entry.holder.isGrantPending()) {
+                    held.add(new Held(e.getKey(), entry, entry.holder.mode()));
+                }
             }
         }
-        RestartedServer.runAll(reclaims, session::execute);
+        for (int from = 0; from < held.size(); from += MessageLimits.RECLAIMS_MAX) {
+            reclaim(held.subList(from, Math.min(held.size(), from + MessageLimits.RECLAIMS_MAX)));
+        }
     }
 
-    private void reclaim(InodeId inode, LeaseEntry entry, LeaseMode held) {
+    private void reclaim(List<Held> leases) {
         var request =
-                AcquireLeaseRequest.newBuilder()
+                ReclaimLeasesRequest.newBuilder()
                         .setSession(server.session())
-                        .setServerIncarnation(server.incarnation())
-                        .setInode(inode.value())
-                        .setMode(WireModes.toWire(held))
-                        .setReclaim(true);
-        AcquireLeaseReply reply =
-                server.ask(RpcMethod.ACQUIRE_LEASE, request.build(), AcquireLeaseReply.parser());
+                        .setServerIncarnation(server.incarnation());
+        for (Held lease : leases) {
+            request.addLeases(
+                    ReclaimedLease.newBuilder()
+                            .setInode(lease.inode.value())
+                            .setWrite(lease.mode == LeaseMode.WRITE));
+        }
+        ReclaimLeasesReply reply =
+                server.ask(RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
         if (reply == null) {
             return;
         }
-        boolean granted =
-                reply.getErrno() == 0
-                        && WireModes.fromWire(reply.getLease().getMode()).covers(held);
-        if (granted) {
-            onGranted(inode, entry, reply.getLease().getGeneration());
-        } else {
-            LOG.warn("{}: the restarted server refuses to grant {} again", inode, held);
-            onRefused(inode, entry);
+        if (reply.getGenerationsCount() != leases.size()) {
+            throw new FsException(Errno.EIO, "the metadata server did not answer for each lease");
+        }
+        for (int i = 0; i < leases.size(); i++) {
+            Held lease = leases.get(i);
+            if (reply.getGenerations(i) != 0) {
+                onGranted(lease.inode, lease.entry, reply.getGenerations(i));
+            } else {
+                LOG.warn(
+                        "{}: the restarted server refuses to grant {} again",
+                        lease.inode,
+                        lease.mode);
+                onRefused(lease.inode, lease.entry);
+            }
         }
     }
 

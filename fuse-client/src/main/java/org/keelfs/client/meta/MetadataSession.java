@@ -4,16 +4,15 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
@@ -39,9 +38,6 @@ import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
-import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncReply;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,14 +50,8 @@ import org.slf4j.LoggerFactory;
 public final class MetadataSession implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MetadataSession.class);
 
-    /** First pause before a call is repeated. It doubles up to {@link #BACK_OFF_MAX_MS}. */
-    private static final long BACK_OFF_MS = 20;
-
-    /** Longest pause. A restarted server is found within this time. */
-    private static final long BACK_OFF_MAX_MS = 500;
-
-    /** Time between heartbeats while answered commands are not synced. */
-    private static final long BUSY_RENEW_MS = 1_000;
+    /** Time between two checks whether a renewal is due. */
+    private static final long TICK_MS = 500;
 
     /** A call that makes sense in every session. */
     private static final long ANY_SESSION = 0;
@@ -77,7 +67,7 @@ public final class MetadataSession implements AutoCloseable {
     private final LeaseTerm term;
     private final SideRenewal sideRenewal;
     private final SessionOpener opener;
-    private final ServerRecovery recovery;
+    private final RetryPauses pauses = new RetryPauses();
     private final ScheduledExecutorService timer;
     private final Executor blocking;
     private final ReentrantLock opening = new ReentrantLock();
@@ -86,7 +76,7 @@ public final class MetadataSession implements AutoCloseable {
 
     private volatile long serverAheadMs;
     private volatile boolean serverFull;
-    private final CountDownLatch ended = new CountDownLatch(1);
+
     private volatile boolean closed;
     private @Nullable ScheduledFuture<?> renewal;
 
@@ -115,14 +105,7 @@ public final class MetadataSession implements AutoCloseable {
         this.timer = timer;
         this.blocking = blocking;
         this.rpc = connect.apply(this::onRequest);
-        this.opener = new SessionOpener(config, listener, rpc, () -> backOff(BACK_OFF_MAX_MS));
-        this.recovery =
-                new ServerRecovery(
-                        rpc,
-                        listener,
-                        s -> isCurrent(s.id) && !closed,
-                        s -> onSessionGone(s.id),
-                        () -> backOff(BACK_OFF_MAX_MS));
+        this.opener = new SessionOpener(config, listener, rpc, pauses::pauseLongest);
     }
 
     /** Opens the session. ENOENT when the volume does not exist. */
@@ -130,7 +113,7 @@ public final class MetadataSession implements AutoCloseable {
         openNew();
         renewal =
                 timer.scheduleWithFixedDelay(
-                        this::maybeRenew, BUSY_RENEW_MS, BUSY_RENEW_MS, TimeUnit.MILLISECONDS);
+                        this::maybeRenew, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
     }
 
     /** The deadlines of the operations of this mount. */
@@ -144,7 +127,7 @@ public final class MetadataSession implements AutoCloseable {
 
     /** Changes when the server restarts, before {@link SessionListener#onServerRestarted}. */
     public long serverIncarnation() {
-        return current().incarnation;
+        return current().incarnation();
     }
 
     public VolumeInfo volume() {
@@ -197,18 +180,15 @@ public final class MetadataSession implements AutoCloseable {
             Consumer<M> onArrival,
             long within) {
         long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
-        long backOffMs = BACK_OFF_MS;
+        RetryPauses.Series retries = pauses.begin();
         while (true) {
+            OpenSession in = current();
             // The next session must not end because the server does not know this one.
-            long id = within == ANY_SESSION ? current().id : within;
+            long id = within == ANY_SESSION ? in.id : within;
             long leftMs = Math.max(1, (deadlineNs - System.nanoTime()) / 1_000_000);
-            var arrival = new Arrival<>(parser, onArrival);
             try {
-                Answers.await(
-                                rpc.call(method, body.apply(id), leftMs, arrival),
-                                "metadata server, " + method)
-                        .release();
-                return arrival.message();
+                return new Arrival<>(in, parser, onArrival)
+                        .call(rpc, method, body.apply(id), leftMs);
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(id);
@@ -219,12 +199,11 @@ public final class MetadataSession implements AutoCloseable {
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
                 }
                 noteBusy(e);
-                if (System.nanoTime() + backOffMs * 1_000_000 >= deadlineNs || closed) {
+                if (System.nanoTime() + retries.nextMs() * 1_000_000 >= deadlineNs || closed) {
                     LOG.warn("{}: gave up after the deadline: {}", method, e.getMessage());
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
                 }
-                backOff(backOffMs);
-                backOffMs = Math.min(2 * backOffMs, BACK_OFF_MAX_MS);
+                retries.pause();
             }
         }
     }
@@ -252,44 +231,27 @@ public final class MetadataSession implements AutoCloseable {
         }
     }
 
-    /** Waits before the next attempt; a closing session ends the wait. */
-    private void backOff(long ms) {
-        try {
-            boolean _ = ended.await(ms, TimeUnit.MILLISECONDS);
-        } catch (InterruptedException e) {
-            throw new FsException(Errno.EINTR, "interrupted");
-        }
-    }
-
     /**
      * Sends one command or more, exactly once. Their results stand in their order, each with its
-     * own errno.
+     * own errno. The commands are durable then.
      *
      * @param onArrival as for {@link #call}
      */
     public List<CommandResult> submit(List<Command> commands, Consumer<SubmitReply> onArrival) {
         OpenSession in = current();
         long first = in.commands.begin(commands.size());
-        var sent = new AtomicReference<SubmitRequest>();
         try {
-            SubmitReply reply;
-            do {
-                reply =
-                        call(
-                                RpcMethod.SUBMIT,
-                                _ -> {
-                                    sent.set(in.request(first, commands, false));
-                                    return sent.get();
-                                },
-                                SubmitReply.parser(),
-                                Answers.ifComplete(commands.size(), onArrival),
-                                in.id);
-                Answers.requireComplete(commands.size(), reply);
-            } while (!in.commands.onAnswered(sent.get(), reply.getPosition()));
+            SubmitReply reply =
+                    call(
+                            RpcMethod.SUBMIT,
+                            _ -> in.request(first, commands),
+                            SubmitReply.parser(),
+                            Answers.ifComplete(commands.size(), onArrival),
+                            in.id);
+            Answers.requireComplete(commands.size(), reply);
             return reply.getResultsList();
-        } catch (RuntimeException e) {
-            in.commands.onGivenUp(first);
-            throw e;
+        } finally {
+            in.commands.end(first);
         }
     }
 
@@ -308,7 +270,6 @@ public final class MetadataSession implements AutoCloseable {
      * and their outcome is unknown.
      *
      * @param onArrival as for {@link #call}
-     * @param sync whether {@link #sync} will follow. The server may then save that round trip
      * @param refusedMaxMs after this time they end with EIO, if the server has answered each
      *     attempt, and has done nothing
      */
@@ -316,7 +277,6 @@ public final class MetadataSession implements AutoCloseable {
             long sessionId,
             List<Command> commands,
             Consumer<SubmitReply> onArrival,
-            boolean sync,
             long refusedMaxMs) {
         long beganNs = System.nanoTime();
         boolean mayBeDone = false;
@@ -325,17 +285,21 @@ public final class MetadataSession implements AutoCloseable {
             return null;
         }
         long first = in.commands.begin(commands.size());
-        long backOffMs = BACK_OFF_MS;
+        Consumer<SubmitReply> ifComplete = Answers.ifComplete(commands.size(), onArrival);
+        RetryPauses.Series retries = pauses.begin();
         while (isCurrent(in.id) && !closed) {
-            SubmitRequest request = in.request(first, commands, sync);
             try {
-                var reply =
-                        ServerRecovery.submit(rpc, request, config.operationTimeoutMs(), onArrival);
-                if (in.commands.onAnswered(request, reply.getPosition())) {
-                    in.commands.onSynced(request.getServerIncarnation(), reply.getSyncedPosition());
-                    in.learnPool(reply);
-                    return reply.getResultsList();
-                }
+                SubmitReply reply =
+                        new Arrival<>(in, SubmitReply.parser(), ifComplete)
+                                .call(
+                                        rpc,
+                                        RpcMethod.SUBMIT,
+                                        in.request(first, commands),
+                                        config.operationTimeoutMs());
+                Answers.requireComplete(commands.size(), reply);
+                in.commands.end(first);
+                in.learnPool(reply);
+                return reply.getResultsList();
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(in.id);
@@ -343,7 +307,7 @@ public final class MetadataSession implements AutoCloseable {
                 }
                 mayBeDone |= e.status() != RpcStatus.BUSY;
                 if (!mayBeDone && (System.nanoTime() - beganNs) / 1_000_000 > refusedMaxMs) {
-                    in.commands.onGivenUp(first);
+                    in.commands.end(first);
                     throw new FsException(Errno.EIO, "SUBMIT: " + e.getMessage());
                 }
                 if (Answers.isRetryable(e.status())) {
@@ -359,8 +323,7 @@ public final class MetadataSession implements AutoCloseable {
                 mayBeDone = true;
                 LOG.warn("SUBMIT: {}, trying again", e.getMessage());
             }
-            backOff(backOffMs);
-            backOffMs = Math.min(2 * backOffMs, BACK_OFF_MAX_MS);
+            retries.pause();
         }
         return null;
     }
@@ -368,32 +331,6 @@ public final class MetadataSession implements AutoCloseable {
     /** Inode numbers of the server's last answer. Some may be used already. */
     public InodePool inodePool() {
         return current().pool;
-    }
-
-    /** Syncs all answered commands to disk. EIO when their session is gone. */
-    public void sync() {
-        OpenSession in = current();
-        if (in.commands.isEmpty()) {
-            return;
-        }
-        var asked = new AtomicReference<SyncRequest>();
-        SyncReply reply =
-                call(
-                        RpcMethod.SYNC,
-                        id -> {
-                            if (id != in.id) {
-                                throw new FsException(Errno.EIO, "the session was evicted");
-                            }
-                            // A restarted server has the same commands at other positions.
-                            asked.set(
-                                    SyncRequest.newBuilder()
-                                            .setServerIncarnation(in.incarnation)
-                                            .setPosition(in.commands.position())
-                                            .build());
-                            return asked.get();
-                        },
-                        SyncReply.parser());
-        in.commands.onSynced(asked.get().getServerIncarnation(), reply.getSyncedPosition());
     }
 
     private OpenSession current() {
@@ -457,7 +394,7 @@ public final class MetadataSession implements AutoCloseable {
         }
         long leftMs = term.leftNs() / 1_000_000;
         long renewAtMs = s.leaseTermMs - config.leaseMarginMs() - s.renewMs;
-        boolean due = leftMs <= renewAtMs || !s.commands.isEmpty() || s.isBehind();
+        boolean due = leftMs <= renewAtMs || s.isBehind();
         if (leftMs <= renewAtMs && renewing.get() && deadlines.progress().isUnderWay()) {
             sideRenewal.renew(s, listener.writeBackProgress());
         } else if (due) {
@@ -467,6 +404,24 @@ public final class MetadataSession implements AutoCloseable {
 
     private void renewNow(OpenSession s) {
         if (renewing.compareAndSet(false, true)) {
+            blocking.execute(
+                    () -> {
+                        try {
+                            renew(s);
+                        } finally {
+                            renewing.set(false);
+                        }
+                    });
+        }
+    }
+
+    /**
+     * Another server may answer now. The session asks at once, also while a renewal waits for the
+     * earlier server. Never waits.
+     */
+    public void onServerChanged() {
+        OpenSession s = session;
+        if (s != null && !closed) {
             blocking.execute(() -> renew(s));
         }
     }
@@ -483,24 +438,21 @@ public final class MetadataSession implements AutoCloseable {
         try {
             long askedNs = clock.sinceBootNs();
             RenewRequest request =
-                    RenewRequest.newBuilder()
-                            .setSession(s.id)
-                            .setProgress(listener.writeBackProgress())
-                            .setReport(listener.report())
-                            // The server waits until it reads its own number here.
-                            .setReclaimedIncarnation(s.reclaimedIncarnation)
-                            .build();
+                    s.renewal(listener.writeBackProgress()).setReport(listener.report()).build();
             RpcReply raw =
                     Answers.await(
                             rpc.call(RpcMethod.RENEW, request, RENEW_ATTEMPT_MS),
                             "metadata server, RENEW");
             RenewReply reply = Answers.decoded(raw, RenewReply.parser());
-            term.extend(askedNs, s.leaseTermMs);
+            if (s.isExtendedBy(request, reply)) {
+                term.extend(askedNs, s.leaseTermMs);
+            }
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
             serverFull = reply.getDiskFull();
-            s.newestIncarnation = reply.getServerIncarnation();
-            s.commands.onSynced(reply.getServerIncarnation(), reply.getSyncedPosition());
+            if (s.learnIncarnation(reply.getServerIncarnation())) {
+                pauses.wakeAll();
+            }
             if (s.isBehind() && s.recovering.compareAndSet(false, true)) {
                 blocking.execute(() -> recover(s));
             }
@@ -512,23 +464,33 @@ public final class MetadataSession implements AutoCloseable {
             }
         } catch (FsException e) {
             LOG.debug("Renewal failed: {}", e.getMessage());
-        } finally {
-            renewing.set(false);
         }
     }
 
-    /** Runs beside the renewals, which show when the server restarts again. */
+    /**
+     * Reclaims leases and locks, and tells the server so. Runs beside the renewals, which show when
+     * the server restarts again.
+     */
     private void recover(OpenSession s) {
+        Predicate<OpenSession> goesOn = open -> isCurrent(open.id) && !closed;
         try {
-            recovery.run(s);
+            while (goesOn.test(s) && s.isBehind()) {
+                LOG.info(
+                        "The metadata server has restarted or changed: reclaiming leases and locks");
+                var server =
+                        new RestartedServer(rpc, s, goesOn, gone -> onSessionGone(gone.id), pauses);
+                listener.onServerRestarted(server);
+                s.reclaimedIncarnation = server.incarnation();
+            }
         } catch (FsException e) {
-            LOG.warn(
-                    "The restarted server did not get the commands that it may have lost: {}",
-                    e.getMessage());
+            LOG.warn("Leases and locks are not reclaimed yet: {}", e.getMessage());
+            return;
         } finally {
             s.recovering.set(false);
         }
-        maybeRenew();
+        if (goesOn.test(s)) {
+            renew(s);
+        }
     }
 
     // ---- calls from the server ----
@@ -573,7 +535,7 @@ public final class MetadataSession implements AutoCloseable {
     public void close() {
         OpenSession s = session;
         closed = true;
-        ended.countDown();
+        pauses.close();
         if (renewal != null) {
             renewal.cancel(false);
         }

@@ -6,6 +6,8 @@ import org.keelfs.namespace.InodePool;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.RenewReply;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -16,21 +18,15 @@ final class OpenSession {
     final VolumeInfo volume;
     final long leaseTermMs;
     final long renewMs;
-    final UnsyncedCommands commands;
+    final CommandNumbers commands = new CommandNumbers();
 
-    /** Only one task at a time brings a restarted server up to date. */
+    /** Only one task at a time reclaims from a restarted server. */
     final AtomicBoolean recovering = new AtomicBoolean();
 
-    /**
-     * Number of the server's process that answered last. The number changes when the server
-     * restarts.
-     */
-    volatile long newestIncarnation;
+    /** The highest incarnation of the server that has answered. */
+    private volatile long incarnation;
 
-    /** Number of the process that has all commands that were answered before its start. */
-    volatile long incarnation;
-
-    /** Number of the process at which all leases are reclaimed. */
+    /** The incarnation from which all leases and locks are reclaimed. */
     volatile long reclaimedIncarnation;
 
     /** From the newest answer. */
@@ -41,16 +37,53 @@ final class OpenSession {
         volume = reply.getVolume();
         leaseTermMs = reply.getLeaseTermMs();
         renewMs = reply.getRenewMs();
-        newestIncarnation = reply.getServerIncarnation();
-        incarnation = newestIncarnation;
-        reclaimedIncarnation = newestIncarnation;
-        commands = new UnsyncedCommands(newestIncarnation);
+        incarnation = reply.getServerIncarnation();
+        reclaimedIncarnation = incarnation;
         pool = decode(reply.getInodePool());
     }
 
     /** Whether a restarted server still waits for this session. */
     boolean isBehind() {
-        return reclaimedIncarnation != newestIncarnation;
+        return reclaimedIncarnation != incarnation;
+    }
+
+    long incarnation() {
+        return incarnation;
+    }
+
+    /** A server has answered. Returns whether it is a later one than all before. */
+    synchronized boolean learnIncarnation(long answered) {
+        boolean later = answered > incarnation;
+        if (later) {
+            incarnation = answered;
+        }
+        return later;
+    }
+
+    /**
+     * Runs a short task, unless a later server is known. So the mount takes a grant either before
+     * its reclaim begins, or not at all. Returns whether the task ran.
+     */
+    synchronized boolean runAt(long expected, Runnable task) {
+        if (incarnation != expected) {
+            return false;
+        }
+        task.run();
+        return true;
+    }
+
+    /** A renewal. The server waits until it reads its own incarnation in one. */
+    RenewRequest.Builder renewal(long progress) {
+        return RenewRequest.newBuilder()
+                .setSession(id)
+                .setProgress(progress)
+                .setReclaimedIncarnation(reclaimedIncarnation);
+    }
+
+    /** Whether a renewal extends the leases. Only a server that knows them can promise that. */
+    boolean isExtendedBy(RenewRequest request, RenewReply reply) {
+        return reply.getServerIncarnation() == request.getReclaimedIncarnation()
+                && reply.getServerIncarnation() == incarnation;
     }
 
     void learnPool(SubmitReply reply) {
@@ -65,12 +98,11 @@ final class OpenSession {
     }
 
     /** A batch of commands, numbered from {@code first}. */
-    SubmitRequest request(long first, List<Command> batch, boolean sync) {
+    SubmitRequest request(long first, List<Command> batch) {
         return SubmitRequest.newBuilder()
                 .setSession(id)
                 .setFirstSequence(first)
                 .addAllCommands(batch)
-                .setSync(sync)
                 .setAcknowledgedSequence(commands.acknowledged())
                 .setServerIncarnation(incarnation)
                 .build();

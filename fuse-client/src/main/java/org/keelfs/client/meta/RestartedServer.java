@@ -36,24 +36,24 @@ public final class RestartedServer {
     private final long incarnation;
     private final Predicate<OpenSession> goesOn;
     private final Consumer<OpenSession> onGone;
-    private final Runnable pause;
+    private final RetryPauses pauses;
 
     /**
-     * The parameters are those of {@link ServerRecovery}. The session is up to date with this
-     * process.
+     * @param goesOn whether the session is still in use
+     * @param onGone called when the server does not know the session
      */
     RestartedServer(
             RpcCaller rpc,
             OpenSession session,
             Predicate<OpenSession> goesOn,
             Consumer<OpenSession> onGone,
-            Runnable pause) {
+            RetryPauses pauses) {
         this.rpc = rpc;
         this.session = session;
-        this.incarnation = session.incarnation;
+        this.incarnation = session.incarnation();
         this.goesOn = goesOn;
         this.onGone = onGone;
-        this.pause = pause;
+        this.pauses = pauses;
     }
 
     /** Runs tasks that each ask one question, and waits for all of them. */
@@ -84,6 +84,7 @@ public final class RestartedServer {
      */
     public <M extends MessageLite> @Nullable M ask(
             RpcMethod method, MessageLite question, Parser<M> parser) {
+        RetryPauses.Series retries = pauses.begin();
         while (isThere()) {
             try {
                 RpcReply reply =
@@ -104,12 +105,12 @@ public final class RestartedServer {
                 }
                 LOG.debug("Reclaiming: {}, trying again", e.getMessage());
             }
-            pause.run();
+            retries.pause();
         }
         return null;
     }
 
     private boolean isThere() {
-        return goesOn.test(session) && session.newestIncarnation == incarnation;
+        return goesOn.test(session) && session.incarnation() == incarnation;
     }
 }

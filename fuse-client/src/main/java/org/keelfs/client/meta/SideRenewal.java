@@ -5,7 +5,6 @@ import org.keelfs.base.Clock;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
-import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 
 /**
  * Renews a session over a second connection, while the usual renewal waits behind long frames. It
@@ -33,20 +32,13 @@ final class SideRenewal {
             return;
         }
         long askedNs = clock.sinceBootNs();
-        var request =
-                RenewRequest.newBuilder()
-                        .setSession(session.id)
-                        .setProgress(progress)
-                        .setAside(true)
-                        .build();
+        var request = session.renewal(progress).setAside(true).build();
         var _ =
                 side.call(RpcMethod.RENEW, request, session.leaseTermMs)
                         .thenApply(reply -> Answers.decoded(reply, RenewReply.parser()))
                         .whenComplete(
                                 (reply, _) -> {
-                                    if (reply != null
-                                            && reply.getServerIncarnation()
-                                                    == session.incarnation) {
+                                    if (reply != null && session.isExtendedBy(request, reply)) {
                                         term.extend(askedNs, session.leaseTermMs);
                                     }
                                     underWay.set(false);

@@ -59,7 +59,7 @@ public record MountConfig(
                 long operationTimeoutMs,
         @Setting(
                         doc = "Bound on the drift of clock rates over a lease term",
-                        value = "5s",
+                        value = "2s",
                         max = 86_400_000)
                 long leaseMarginMs,
         @Setting(

@@ -69,7 +69,7 @@ public final class CommandSender implements Runnable {
         List<Command> commands = items.stream().map(CommandSender::encoded).toList();
         List<CommandResult> results =
                 session.submitUntilAnswered(
-                        next.session(), commands, this::takeLeases, next.sync(), Long.MAX_VALUE);
+                        next.session(), commands, this::takeLeases, Long.MAX_VALUE);
         if (results == null) {
             // The session is over, and its queue with it.
             return;

@@ -78,8 +78,8 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
 
-    /** An fsync(2) waits for the commands up to this number. */
-    private long syncUpTo;
+    /** Sessions that were lost with commands in the queue. */
+    private long losses;
 
     /**
      * Whether the queue is empty and no command is being decided. Other threads then skip the lock.
@@ -299,7 +299,7 @@ public final class NamespaceWriter {
                     try {
                         answer.complete(
                                 session.submitUntilAnswered(
-                                        in, encoded(commands), _ -> {}, false, timeoutMs));
+                                        in, encoded(commands), _ -> {}, timeoutMs));
                     } catch (RuntimeException e) {
                         answer.completeExceptionally(e);
                     }
@@ -354,15 +354,20 @@ public final class NamespaceWriter {
         }
     }
 
-    /** Syncs all answered commands to disk at the server. EIO when their session is gone. */
+    /**
+     * Waits until all that was answered before this call is durable. EIO when it is lost meanwhile.
+     */
     public void sync() {
-        if (!idle) {
-            synchronized (this) {
-                syncUpTo = queue.lastNumber();
-                await(syncUpTo);
+        if (idle) {
+            return;
+        }
+        synchronized (this) {
+            long lossesBefore = losses;
+            await(queue.lastNumber());
+            if (losses != lossesBefore) {
+                throw new FsException(Errno.EIO, "the session was evicted");
             }
         }
-        session.sync();
     }
 
     /** Waits until the server knows the truncations of these inodes. */
@@ -445,7 +450,7 @@ public final class NamespaceWriter {
     }
 
     /** A batch, and the session under whose leases it was decided. No other session may send it. */
-    record Next(long session, Batch<IssuedCommand> batch, boolean sync) {}
+    record Next(long session, Batch<IssuedCommand> batch) {}
 
     /** Waits for the next batch that must leave. Null: the mount ends. */
     synchronized @Nullable Next awaitNext() {
@@ -453,7 +458,7 @@ public final class NamespaceWriter {
             while (!session.isClosed()) {
                 Batch<IssuedCommand> batch = queue.next(System.nanoTime());
                 if (batch != null) {
-                    return new Next(session.id(), batch, syncUpTo > queue.answered());
+                    return new Next(session.id(), batch);
                 }
                 TimeUnit.NANOSECONDS.timedWait(this, LOOK_NS);
             }
@@ -482,6 +487,7 @@ public final class NamespaceWriter {
         List<Item<IssuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
+            losses += lost.isEmpty() ? 0 : 1;
             idle = true;
             notifyAll();
         }

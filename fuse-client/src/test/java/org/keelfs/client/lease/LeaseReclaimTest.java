@@ -3,6 +3,7 @@ package org.keelfs.client.lease;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
@@ -11,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -31,10 +33,12 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
-import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
@@ -46,7 +50,7 @@ class LeaseReclaimTest {
     /** Far shorter than the server is silent. */
     private static final long TIMEOUT_MS = 200;
 
-    private static final long FILES = 600;
+    private static final long FILES = 3 * MessageLimits.RECLAIMS_MAX;
     private static final InodeId REFUSED = new InodeId(7);
     private static final InodeId REMOVED = new InodeId(9);
 
@@ -82,6 +86,14 @@ class LeaseReclaimTest {
         private final AtomicInteger answers = new AtomicInteger();
         private final AtomicInteger unanswered = new AtomicInteger();
 
+        private final CompletableFuture<RpcReply> acquired = new CompletableFuture<>();
+        private final CountDownLatch asked = new CountDownLatch(1);
+
+        private CompletableFuture<RpcReply> ask() {
+            asked.countDown();
+            return acquired;
+        }
+
         void restart(int reclaims) {
             answers.set(reclaims);
             var _ = incarnation.incrementAndGet();
@@ -104,13 +116,13 @@ class LeaseReclaimTest {
                                     .setServerIncarnation(incarnation.get())
                                     .build());
                 }
-                case ACQUIRE_LEASE -> reclaim((AcquireLeaseRequest) body);
+                case RECLAIM_LEASES -> reclaim((ReclaimLeasesRequest) body);
+                case ACQUIRE_LEASE -> acquired.isDone() ? Replies.failed(RpcStatus.REFUSED) : ask();
                 default -> Replies.of(ReturnLeaseReply.getDefaultInstance());
             };
         }
 
-        private CompletableFuture<RpcReply> reclaim(AcquireLeaseRequest request) {
-            assertTrue(request.getReclaim());
+        private CompletableFuture<RpcReply> reclaim(ReclaimLeasesRequest request) {
             if (request.getServerIncarnation() != incarnation.get()) {
                 return Replies.failed(RpcStatus.BUSY);
             }
@@ -118,17 +130,15 @@ class LeaseReclaimTest {
                 unanswered.incrementAndGet();
                 return Replies.failed(RpcStatus.UNREACHABLE);
             }
-            if (request.getInode() == REFUSED.value()) {
-                return Replies.of(AcquireLeaseReply.newBuilder().setErrno(116).build());
+            var reply = ReclaimLeasesReply.newBuilder();
+            for (var lease : request.getLeasesList()) {
+                if (lease.getInode() == REMOVED.value()) {
+                    removal.run();
+                }
+                boolean refused = lease.getInode() == REFUSED.value();
+                reply.addGenerations(refused ? 0 : 1_000 * incarnation.get() + lease.getInode());
             }
-            if (request.getInode() == REMOVED.value()) {
-                removal.run();
-            }
-            long generation = 1_000 * incarnation.get() + request.getInode();
-            return Replies.of(
-                    AcquireLeaseReply.newBuilder()
-                            .setLease(grant(request.getInode(), generation))
-                            .build());
+            return Replies.of(reply.build());
         }
     }
 
@@ -162,7 +172,7 @@ class LeaseReclaimTest {
     void silenceIsNoRefusal() {
         LongStream.rangeClosed(101, 100 + FILES)
                 .forEach(i -> leases.onGrant(grant(i, i), () -> {}));
-        server.restart(100);
+        server.restart(1);
         await().until(() -> server.unanswered.get() > 0);
         await().pollDelay(5 * TIMEOUT_MS, TimeUnit.MILLISECONDS).until(() -> true);
         assertEquals(Set.of(), lost);
@@ -179,6 +189,31 @@ class LeaseReclaimTest {
         server.removal = () -> leases.drop(REMOVED);
         server.restart(Integer.MAX_VALUE);
         assertTrue(returned.await(10, TimeUnit.SECONDS), "the server is told that it is not held");
+    }
+
+    @Test
+    void oneCallReclaimsThousandsOfLeases() {
+        LongStream.rangeClosed(101, 100 + FILES)
+                .forEach(i -> leases.onGrant(grant(i, i), () -> {}));
+        server.restart(3);
+        await().until(() -> server.reclaimed == server.incarnation.get());
+        assertEquals(0, server.answers.get());
+    }
+
+    /** The new server does not know this lease, and may give it to another mount. */
+    @Test
+    void aLateGrantOfTheEarlierServerIsNotTaken() throws Exception {
+        var file = new InodeId(8);
+        var using =
+                mount.threads.submit(() -> leases.use(file, () -> LeaseMode.WRITE, false, _ -> {}));
+        server.asked.await();
+        server.restart(1);
+        session.onServerChanged();
+        await().until(() -> server.reclaimed == server.incarnation.get());
+        var late = AcquireLeaseReply.newBuilder().setLease(grant(file.value(), 1)).build();
+        server.acquired.complete(Replies.of(late).join());
+        assertThrows(ExecutionException.class, using::get);
+        assertFalse(leases.holds(file, LeaseMode.READ));
     }
 
     @Test

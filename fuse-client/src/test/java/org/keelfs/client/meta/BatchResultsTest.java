@@ -60,7 +60,7 @@ class BatchResultsTest {
     void aBatchOfTheQueueIsSentAgainWhenAResultIsMissing() {
         assertEquals(
                 COMPLETE.getResultsList(),
-                mount.session.submitUntilAnswered(1, BATCH, arrived::add, false, 10_000));
+                mount.session.submitUntilAnswered(1, BATCH, arrived::add, 10_000));
         assertEquals(List.of(COMPLETE), arrived);
     }
 

@@ -22,19 +22,17 @@ import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncReply;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 
 /**
- * A metadata server at the end of its {@link RpcCaller} that keeps a log of commands, loses an end
- * of it that was not synced whenever it crashes, and fills the gap with commands of others. Answers
+ * A metadata server at the end of its {@link RpcCaller} that keeps a log of commands. It answers a
+ * batch some time after it has applied it, and a crash loses an unanswered end of the log. Answers
  * come late, in any order, also from a process that has crashed since. Guarded by itself.
  */
 final class CrashingServer implements RpcCaller {
     private static final long SESSION = 5;
     private static final int DELAY_MAX_MS = 4;
 
-    /** A command of the session, or {@link #others}: null. */
+    /** A command of the session. */
     private record Entry(long sequence, Command command, long acknowledged) {}
 
     private final List<Entry> log = new ArrayList<>();
@@ -72,25 +70,15 @@ final class CrashingServer implements RpcCaller {
         synced = log.size();
         incarnation++;
         up = true;
-        // Other mounts were first.
-        for (int i = random.nextInt(30); i > 0; i--) {
-            log.add(new Entry(0, Command.getDefaultInstance(), 0));
-        }
-        if (random.nextBoolean()) {
-            synced = log.size();
-        }
     }
 
     /** Commands of the session in the order in which they took effect. */
     synchronized List<Command> commands() {
-        return log.stream().filter(e -> e.sequence != 0).map(Entry::command).toList();
+        return log.stream().map(Entry::command).toList();
     }
 
     synchronized List<Command> syncedCommands() {
-        return log.subList(0, synced).stream()
-                .filter(e -> e.sequence != 0)
-                .map(Entry::command)
-                .toList();
+        return log.subList(0, synced).stream().map(Entry::command).toList();
     }
 
     /** Whether the session has said that it has reclaimed from this process. */
@@ -111,9 +99,14 @@ final class CrashingServer implements RpcCaller {
         answers.schedule(
                 () -> {
                     try {
-                        MessageLite reply = answer(method, body);
+                        MessageLite reply;
+                        long process;
+                        synchronized (this) {
+                            reply = answer(method, body);
+                            process = incarnation;
+                        }
                         answers.schedule(
-                                () -> answer.complete(Replies.of(reply).join()),
+                                () -> syncAndSend(process, reply, answer),
                                 answerMs,
                                 TimeUnit.MILLISECONDS);
                     } catch (RpcException e) {
@@ -125,6 +118,19 @@ final class CrashingServer implements RpcCaller {
         return answer;
     }
 
+    private synchronized void syncAndSend(
+            long process, MessageLite reply, CompletableFuture<RpcReply> answer) {
+        if (!up || process != incarnation) {
+            answer.completeExceptionally(new RpcException(RpcStatus.UNREACHABLE, "crashed"));
+            return;
+        }
+        synced = log.size();
+        answers.schedule(
+                () -> answer.complete(Replies.of(reply).join()),
+                random.nextInt(DELAY_MAX_MS),
+                TimeUnit.MILLISECONDS);
+    }
+
     private synchronized MessageLite answer(RpcMethod method, MessageLite body) {
         if (!up) {
             throw new RpcException(RpcStatus.UNREACHABLE, "down");
@@ -133,7 +139,7 @@ final class CrashingServer implements RpcCaller {
             case OPEN_SESSION -> open();
             case RENEW -> renew((RenewRequest) body);
             case SUBMIT -> submit((SubmitRequest) body);
-            case SYNC -> sync((SyncRequest) body);
+
             default -> throw new RpcException(RpcStatus.REFUSED, method.name());
         };
     }
@@ -144,18 +150,7 @@ final class CrashingServer implements RpcCaller {
 
     private RenewReply renew(RenewRequest request) {
         reclaimed = request.getReclaimedIncarnation();
-        // Clients keep what is not synced: it is, sooner or later, also when nobody asks.
-        synced = Math.max(synced, log.size() - random.nextInt(100));
-        return RenewReply.newBuilder()
-                .setSyncedPosition(synced)
-                .setServerIncarnation(incarnation)
-                .build();
-    }
-
-    private SyncReply sync(SyncRequest request) {
-        requireKnown(request.getServerIncarnation());
-        synced = (int) Math.max(synced, Math.min(log.size(), request.getPosition()));
-        return SyncReply.newBuilder().setSyncedPosition(synced).build();
+        return RenewReply.newBuilder().setServerIncarnation(incarnation).build();
     }
 
     private SubmitReply submit(SubmitRequest request) {
@@ -172,7 +167,7 @@ final class CrashingServer implements RpcCaller {
             }
             reply.addResults(CommandResult.getDefaultInstance());
         }
-        return reply.setPosition(log.size()).build();
+        return reply.build();
     }
 
     private void requireKnown(long known) {

@@ -21,8 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.UnlinkCommandValue;
 
 /**
  * Programs whose commands are answered by a metadata server that crashes again and again, also
- * while it is brought up to date: nothing answered is lost, done twice or out of order, and what
- * was synced is so in the log.
+ * during the reclaim: nothing answered is lost, done twice or out of order.
  */
 @Timeout(value = 120, unit = TimeUnit.SECONDS)
 class ServerRestartTest {
@@ -64,10 +63,10 @@ class ServerRestartTest {
                 var _ = session.submit(batch, _ -> {});
                 answered.addAll(batch);
                 if (i % 7 == number) {
-                    session.sync();
+
                     assertTrue(
                             server.syncedCommands().containsAll(answered),
-                            "synced, and not in the log");
+                            "answered, and not in the log");
                 }
             }
         }
@@ -119,7 +118,7 @@ class ServerRestartTest {
         for (Future<?> each : running) {
             each.get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
         }
-        session.sync();
+
         List<Command> log = server.syncedCommands();
         assertEquals(server.commands(), log, "all of it is synced");
         for (Program program : programs) {

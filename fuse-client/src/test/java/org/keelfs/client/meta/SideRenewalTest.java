@@ -2,6 +2,7 @@ package org.keelfs.client.meta;
 
 import static org.awaitility.Awaitility.await;
 
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
@@ -31,8 +32,10 @@ class SideRenewalTest {
         try (var mount =
                 new TestSession(busy, side, () -> 0, new QuietListener() {}, 1_000, Clock.SYSTEM)) {
             mount.session.open();
-            await("the first term ends").until(() -> mount.session.leasesLeftNs() == 0);
-            await("a second one begins").until(() -> mount.session.leasesLeftNs() > 0);
+            long firstTermNs = mount.session.leasesLeftNs();
+            await("a second term begins")
+                    .pollDelay(Duration.ofNanos(firstTermNs))
+                    .until(() -> mount.session.leasesLeftNs() > 0);
         }
     }
 }

@@ -42,7 +42,6 @@ import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 
 /**
@@ -56,7 +55,6 @@ public final class OneMountServer implements RpcCaller {
     private final List<IssuedCommand> applied = new ArrayList<>();
     private long session;
     private long generation = 100;
-    private long position;
 
     public OneMountServer() {
         tables.putVolume(new VolumeRow(VOLUME, "v", 1 << 20, 3, new byte[0], InodeId.ROOT));
@@ -108,7 +106,6 @@ public final class OneMountServer implements RpcCaller {
                         case OPEN_SESSION -> open();
                         case SUBMIT -> submit((SubmitRequest) body);
                         case GET_INODE -> getInode((GetInodeRequest) body);
-                        case SYNC -> SyncReply.newBuilder().setSyncedPosition(position).build();
                         default -> throw new RpcException(RpcStatus.REFUSED, method.name());
                     };
             return Replies.of(reply);
@@ -149,7 +146,7 @@ public final class OneMountServer implements RpcCaller {
         for (Command command : request.getCommandsList()) {
             reply.addResults(apply(CommandCodec.decode(command)));
         }
-        return reply.setPosition(++position).build();
+        return reply.build();
     }
 
     /** Runs a command, also one that the mount has not sent. */

@@ -30,7 +30,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
+import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 
 /**
  * Measures the limit that encryption, TLS and copies set: {@code BytesAlone DIR MIB}. Bytes go from
@@ -119,7 +119,7 @@ public final class BytesAlone {
                 int _ =
                         log.read(
                                 run.bytes(),
-                                request.decode(SyncRequest.parser()).getPosition() * RUN * STORED);
+                                request.decode(SealedRequest.parser()).getChunk() * RUN * STORED);
                 request.reply(body(0), List.of(run));
             }
         } catch (IOException e) {
@@ -127,8 +127,8 @@ public final class BytesAlone {
         }
     }
 
-    private static SyncRequest body(long run) {
-        return SyncRequest.newBuilder().setPosition(run).build();
+    private static SealedRequest body(long run) {
+        return SealedRequest.newBuilder().setChunk(run).build();
     }
 
     private double write(int runs, int sectors, int inFlight) throws IOException {

@@ -123,7 +123,7 @@ final class SimLeases implements LeaseEffects {
             Runnable refused) {
         long token = ++lastToken;
         waiting.put(token, new Waiter(granted, refused));
-        table.onRequest(token, session, List.of(need), false, nowNs(), this);
+        table.onRequest(token, session, List.of(need), nowNs(), this);
         drain();
     }
 

@@ -432,7 +432,7 @@ final class RoundTripsTest {
         assertTrue(calls < 2 + OTHERS, calls + " calls for each file");
     }
 
-    /** Of the first mount. Without SYNC: a busy disk makes these calls. */
+    /** Of the first mount. */
     private double metadataCalls() {
         return sum("keelfs_rpc_calls_total{method=\"submit\"", "mount1")
                 + sum("keelfs_rpc_calls_total{method=\"layout\"", "mount1");

@@ -17,8 +17,9 @@ import org.keelfs.namespace.VolumeRow;
  * @param volume name
  * @param mountId stable identity of the mount; not to be changed
  * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
+ * @param leaseTermMs for the whole life of the session
  */
-public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate)
+public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate, int leaseTermMs)
         implements MetadataCommand<OpenSessionCommand.NewSession> {
     /** The session and its volume. */
     public record NewSession(SessionRow session, VolumeRow volume) {}
@@ -36,7 +37,8 @@ public record OpenSessionCommand(String volume, byte[] mountId, byte[] certifica
                                 certificate,
                                 0,
                                 0,
-                                InodePool.EMPTY.refilled(tables).refilled(tables));
+                                InodePool.EMPTY.refilled(tables).refilled(tables),
+                                leaseTermMs);
                 tables.putSession(session);
                 return new NewSession(session, row);
             }

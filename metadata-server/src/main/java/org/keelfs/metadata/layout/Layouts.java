@@ -353,9 +353,14 @@ public final class Layouts {
         }
     }
 
-    /** Retries the requests that wait until their session has reclaimed its leases. */
+    /** Time has passed. */
     public void tick() {
         table.onTick(clock.nanoTime());
+        resumeParked();
+    }
+
+    /** Retries the requests that wait until their session has reclaimed its leases. */
+    public void resumeParked() {
         List<Work> waiting = parked;
         parked = new ArrayList<>();
         for (Work work : waiting) {

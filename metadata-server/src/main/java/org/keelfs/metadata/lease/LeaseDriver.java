@@ -2,7 +2,6 @@ package org.keelfs.metadata.lease;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -16,10 +15,10 @@ import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseReturn;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
-import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -32,8 +31,8 @@ public final class LeaseDriver implements LeaseEffects {
     /** The caller of a request, which continues when the needs are met. */
     public interface Waiter {
         /**
-         * @param token for {@link LeaseDriver#logged} or {@link LeaseDriver#applied}. The waiter
-         *     must call one when the needs were RECALL_OTHERS.
+         * @param token for {@link LeaseDriver#applied}. The waiter must call it when the needs were
+         *     RECALL_OTHERS.
          * @param leases one for each need, in the same order
          */
         void granted(long token, List<LeaseState> leases);
@@ -78,19 +77,14 @@ public final class LeaseDriver implements LeaseEffects {
 
     /**
      * After a longer pause between two ticks, no session counts as silent for this time. Mounts
-     * renew their sessions more often than that.
+     * renew their sessions more often than that. A shorter pause leaves enough of the term.
      */
-    private static final long STOOD_STILL_NS = 10_000_000_000L;
+    private static final long STOOD_STILL_NS = 4_000_000_000L;
 
     /** Heap for one need of a request that waits. */
     private static final int NEED_BYTES = 400;
 
-    /** A command that a power cut could take back. */
-    private record Unsynced(long token, long position) {}
-
     private final LeaseTable table;
-    private final MetadataLog log;
-    private final ArrayDeque<Unsynced> unsynced = new ArrayDeque<>();
     private final Clock clock;
     private final Port port;
     private final Neighbours neighbours;
@@ -110,16 +104,12 @@ public final class LeaseDriver implements LeaseEffects {
      * @param executor of the service; a new task runs after the current one
      */
     public LeaseDriver(
-            LeaseTable table,
-            MetadataLog log,
-            Clock clock,
-            Port port,
-            Neighbours neighbours,
-            Executor executor) {
+            LeaseTable table, Clock clock, Port port, Neighbours neighbours, Executor executor) {
+
         this.neighbours = neighbours;
         this.executor = executor;
         this.table = table;
-        this.log = log;
+
         this.clock = clock;
         this.port = port;
         this.tickedNs = clock.nanoTime();
@@ -128,26 +118,16 @@ public final class LeaseDriver implements LeaseEffects {
 
     /** Asks for leases, or for a command. The waiter gets the answer now or later. */
     public void request(SessionId session, List<LeaseNeed> needs, Waiter waiter) {
-        request(session, needs, false, waiter);
-    }
-
-    /**
-     * @param answeredBefore whether the server answered this command before its restart
-     */
-    public void request(
-            SessionId session, List<LeaseNeed> needs, boolean answeredBefore, Waiter waiter) {
         if (needs.size() > 1 && waiter instanceof CallWaiter caller) {
             caller.call().reserve((long) needs.size() * NEED_BYTES);
         }
         long token = ++lastToken;
         pending.put(token, waiter);
         long nowNs = clock.nanoTime();
-        table.onRequest(token, session, needs, answeredBefore, nowNs, this);
+        table.onRequest(token, session, needs, nowNs, this);
         drain();
         if (pending.containsKey(token)) {
-            if (isChangedByOthers(session, needs)) {
-                sync();
-            }
+
             for (LeaseNeed need : needs) {
                 neighbours
                         .onWait(session, need, nowNs)
@@ -159,36 +139,6 @@ public final class LeaseDriver implements LeaseEffects {
     /** {@link Neighbours#isWalking}. */
     public boolean isWalking(SessionId session) {
         return neighbours.isWalking(session, clock.nanoTime());
-    }
-
-    /**
-     * The command of this request is in the log at this position. Other sessions get leases on its
-     * inodes only when it is synced (DESIGN, "Metadata operations").
-     */
-    public void logged(long token, long position) {
-        if (position <= log.syncedPosition()) {
-            applied(token);
-            return;
-        }
-        unsynced.add(new Unsynced(token, position));
-        if (!pending.isEmpty()) {
-            sync();
-        }
-    }
-
-    /** Whether another session has a command on one of these inodes that may not be synced. */
-    public boolean isChangedByOthers(SessionId session, Collection<LeaseNeed> needs) {
-        return needs.stream().anyMatch(need -> table.isChangedByOthers(session, need.inode()));
-    }
-
-    private void sync() {
-        var _ = log.sync(log.appliedPosition()).thenRunAsync(this::endSynced, executor);
-    }
-
-    private void endSynced() {
-        while (!unsynced.isEmpty() && unsynced.getFirst().position <= log.syncedPosition()) {
-            applied(unsynced.removeFirst().token);
-        }
     }
 
     /** The command of this request keeps no other session waiting any more. */
@@ -215,7 +165,7 @@ public final class LeaseDriver implements LeaseEffects {
 
     /** Grants a lease that the session held before the restart. Null when the lease is lost. */
     public @Nullable LeaseState reclaim(SessionId session, InodeId inode, LeaseMode mode) {
-        LeaseState state = table.onReclaim(session, inode, mode, clock.nanoTime());
+        LeaseState state = table.onReclaim(session, inode, mode, clock.nanoTime(), this);
         drain();
         return state;
     }
@@ -254,8 +204,11 @@ public final class LeaseDriver implements LeaseEffects {
         table.onOpen(session, clock.nanoTime());
     }
 
-    public void restart(List<SessionId> onRecord) {
-        table.onRestart(onRecord, clock.nanoTime());
+    /** The server starts, and these sessions are open. */
+    public void restart(List<SessionRow> onRecord) {
+        var termsNs = new LinkedHashMap<SessionId, Long>();
+        onRecord.forEach(row -> termsNs.put(row.id(), row.leaseTermMs() * 1_000_000L));
+        table.onRestart(termsNs, clock.nanoTime());
     }
 
     /** Returns false when the session is over. */
@@ -288,7 +241,7 @@ public final class LeaseDriver implements LeaseEffects {
             judgesFromNs = now + STOOD_STILL_NS;
         }
         tickedNs = now;
-        endSynced();
+
         for (Map.Entry<Long, Waiter> entry : List.copyOf(pending.entrySet())) {
             if (entry.getValue().isOver(now)) {
                 pending.remove(entry.getKey());

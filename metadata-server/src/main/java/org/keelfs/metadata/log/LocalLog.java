@@ -32,13 +32,8 @@ import org.slf4j.LoggerFactory;
 public final class LocalLog implements MetadataLog {
     private static final Logger LOG = LoggerFactory.getLogger(LocalLog.class);
 
-    /**
-     * Clients keep unsynced changes until the log is synced. So it is synced soon, even if no
-     * caller waits.
-     */
+    /** A record for which no caller waits is synced after this time. */
     static final long SYNC_INTERVAL_MS = 500;
-
-    private static final long QUICK_NS = 1_000_000;
 
     private final ThrottledLog limited = new ThrottledLog(LOG::error);
     private final RocksStore store;
@@ -55,9 +50,6 @@ public final class LocalLog implements MetadataLog {
 
     private volatile long appliedPosition;
     private volatile long syncedPosition;
-
-    /** Duration of the last sync. */
-    private volatile long syncNs;
 
     private final ReentrantLock waiting = new ReentrantLock();
     private final Condition wanted = waiting.newCondition();
@@ -173,11 +165,6 @@ public final class LocalLog implements MetadataLog {
     }
 
     @Override
-    public boolean syncsQuickly() {
-        return syncNs < QUICK_NS;
-    }
-
-    @Override
     public long appliedPosition() {
         return appliedPosition;
     }
@@ -261,9 +248,9 @@ public final class LocalLog implements MetadataLog {
     private void syncApplied() {
         long applied = appliedPosition;
         if (applied > syncedPosition) {
-            long beganNs = System.nanoTime();
+
             store.sync();
-            syncNs = System.nanoTime() - beganNs;
+
             syncedPosition = applied;
         }
         List<Waiter> reached = new ArrayList<>();

@@ -38,9 +38,6 @@ public interface MetadataLog extends AutoCloseable {
     /** Position of the last record. The tables change only together with this position. */
     long appliedPosition();
 
-    /** Whether the last sync took no longer than a round trip, about. */
-    boolean syncsQuickly();
-
     /** Everything up to this position survives a power cut. */
     long syncedPosition();
 

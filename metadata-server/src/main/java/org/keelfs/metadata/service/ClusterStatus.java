@@ -74,7 +74,6 @@ public final class ClusterStatus {
                 StatusReply.newBuilder()
                         .setSessions(leases.sessionCount())
                         .setLeases(leases.leaseCount())
-                        .setSyncedPosition(log.syncedPosition())
                         .setMetadataTotalBytes(disk.totalBytes())
                         .setMetadataFreeBytes(disk.freeBytes())
                         .setHealingChunks(healer.movingChunks())

@@ -2,7 +2,9 @@ package org.keelfs.metadata.service;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.ToLongFunction;
+import org.keelfs.base.Errno;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
@@ -19,11 +21,13 @@ import org.keelfs.wire.proto.MetadataProto.AcquireLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeasesRequest;
@@ -31,7 +35,6 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 
 /** Finds the session of each call of a mount, and hands the call to the service that answers it. */
 public record MountService(
@@ -51,38 +54,16 @@ public record MountService(
         routes.add(RpcMethod.OPEN_SESSION, OpenSessionRequest.parser(), sessions::open);
         routes.add(RpcMethod.RENEW, RenewRequest.parser(), sessions::renew);
         routes.add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.parser(), sessions::close);
-        routes.add(RpcMethod.SYNC, SyncRequest.parser(), submits::sync);
-        routes.add(RpcMethod.ACQUIRE_LEASE, AcquireLeaseRequest.parser(), this::acquire);
-        add(
-                routes,
-                RpcMethod.ACQUIRE_LEASES,
-                AcquireLeasesRequest.parser(),
-                AcquireLeasesRequest::getSession,
-                reads::acquireMany);
+        routes.add(RpcMethod.RECLAIM_LEASES, ReclaimLeasesRequest.parser(), this::reclaim);
+        addReads(routes);
+
         add(
                 routes,
                 RpcMethod.SUBMIT,
                 SubmitRequest.parser(),
                 SubmitRequest::getSession,
                 submits::submit);
-        add(
-                routes,
-                RpcMethod.LOOKUP,
-                LookupRequest.parser(),
-                LookupRequest::getSession,
-                reads::lookup);
-        add(
-                routes,
-                RpcMethod.GET_INODE,
-                GetInodeRequest.parser(),
-                GetInodeRequest::getSession,
-                reads::getInode);
-        add(
-                routes,
-                RpcMethod.READ_DIRECTORY,
-                ReadDirectoryRequest.parser(),
-                ReadDirectoryRequest::getSession,
-                reads::readDirectory);
+
         add(
                 routes,
                 RpcMethod.RETURN_LEASE,
@@ -116,6 +97,39 @@ public record MountService(
                 (rpc, session, _) -> cluster.statfs(rpc, session.volume()));
     }
 
+    private void addReads(RpcRoutes routes) {
+        add(
+                routes,
+                RpcMethod.ACQUIRE_LEASE,
+                AcquireLeaseRequest.parser(),
+                AcquireLeaseRequest::getSession,
+                reads::acquire);
+        add(
+                routes,
+                RpcMethod.ACQUIRE_LEASES,
+                AcquireLeasesRequest.parser(),
+                AcquireLeasesRequest::getSession,
+                reads::acquireMany);
+        add(
+                routes,
+                RpcMethod.LOOKUP,
+                LookupRequest.parser(),
+                LookupRequest::getSession,
+                reads::lookup);
+        add(
+                routes,
+                RpcMethod.GET_INODE,
+                GetInodeRequest.parser(),
+                GetInodeRequest::getSession,
+                reads::getInode);
+        add(
+                routes,
+                RpcMethod.READ_DIRECTORY,
+                ReadDirectoryRequest.parser(),
+                ReadDirectoryRequest::getSession,
+                reads::readDirectory);
+    }
+
     private <M extends MessageLite> void add(
             RpcRoutes routes,
             RpcMethod method,
@@ -132,9 +146,9 @@ public record MountService(
                                 request));
     }
 
-    private void acquire(RpcRequest rpc, AcquireLeaseRequest request) {
+    private void reclaim(RpcRequest rpc, ReclaimLeasesRequest request) {
         sessions.requireAsked(request.getServerIncarnation());
-        reads.acquire(rpc, sessions.require(rpc, request.getSession()), request);
+        reads.reclaim(rpc, sessions.require(rpc, request.getSession()), request);
     }
 
     /** A file that a mount has just made may have no row yet. */
@@ -148,7 +162,15 @@ public record MountService(
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
         var asker = new Layouts.Asker(session.id(), session.volume(), session.subject());
-        CallAnswers.send(rpc, layouts.layout(asker, request));
+        CallAnswers.send(rpc, layouts.layout(asker, request).thenCompose(this::delayIfUnleased));
+    }
+
+    /** The lease on a new file comes when its creation is durable. The mount asks again then. */
+    private CompletableFuture<LayoutReply> delayIfUnleased(LayoutReply reply) {
+        return reply.getLayoutsList().stream()
+                        .anyMatch(one -> one.getErrno() == Errno.ENOLCK.number())
+                ? log.syncRead().thenApply(_ -> reply)
+                : CompletableFuture.completedFuture(reply);
     }
 
     private void sealed(RpcRequest rpc, Session session, SealedRequest request) {

@@ -1,8 +1,10 @@
 package org.keelfs.metadata.service;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -16,6 +18,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceReads;
@@ -37,6 +40,9 @@ import org.keelfs.wire.proto.MetadataProto.LookupReply;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 
 /**
  * Reads the namespace, and grants the leases under which a mount may cache the result. The lease
@@ -96,13 +102,29 @@ public final class ReadService {
         return row != null && row.volume() == session.volume();
     }
 
+    /**
+     * Sends an answer that no lease covers, when everything that it shows is durable. An answer
+     * with a lease must not wait: its recall could overtake it.
+     */
+    private void replyUnleased(RpcRequest rpc, MessageLite reply) {
+        CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply));
+    }
+
+    private void reply(RpcRequest rpc, LeaseState lease, MessageLite reply) {
+        if (lease.mode() == LeaseMode.NONE) {
+            replyUnleased(rpc, reply);
+        } else {
+            rpc.reply(reply);
+        }
+    }
+
     // ---- LOOKUP ----
 
     void lookup(RpcRequest rpc, Session session, LookupRequest request) {
         leases.requireRoom();
         InodeId parent = new InodeId(request.getParent());
         if (!exists(session, parent)) {
-            rpc.reply(LookupReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            replyUnleased(rpc, LookupReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
             return;
         }
         leases.request(
@@ -149,11 +171,13 @@ public final class ReadService {
         try {
             return log.read(tables -> find(tables, session, request));
         } catch (FsException e) {
-            InodeId parent = new InodeId(request.getParent());
-            rpc.reply(
+            LeaseState parent = leases.held(session.id(), new InodeId(request.getParent()));
+            reply(
+                    rpc,
+                    parent,
                     LookupReply.newBuilder()
                             .setErrno(e.errno().number())
-                            .setParentLease(Wire.encode(leases.held(session.id(), parent)))
+                            .setParentLease(Wire.encode(parent))
                             .build());
             return null;
         }
@@ -196,7 +220,7 @@ public final class ReadService {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
-            rpc.reply(GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            replyUnleased(rpc, GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
             return;
         }
         leases.request(
@@ -240,15 +264,13 @@ public final class ReadService {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
-            rpc.reply(staleLease());
+            replyUnleased(rpc, staleLease());
             return;
         }
         LeaseMode mode = Wire.decode(request.getMode());
         if (mode == LeaseMode.NONE) {
-            rpc.reply(acquireReply(session, leases.held(session.id(), id)));
-        } else if (request.getReclaim()) {
-            LeaseState state = leases.reclaim(session.id(), id, mode);
-            rpc.reply(state == null ? staleLease() : acquireReply(session, state));
+            LeaseState held = leases.held(session.id(), id);
+            reply(rpc, held, acquireReply(session, held));
         } else {
             leases.request(
                     session.id(),
@@ -315,13 +337,42 @@ public final class ReadService {
                 .build();
     }
 
+    // ---- RECLAIM_LEASES ----
+
+    /** Grants the leases that the session held before the restart. */
+    void reclaim(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
+        leases.requireRoom();
+        Predicate<InodeId> isOwn = ownInodes(session);
+        var reply = ReclaimLeasesReply.newBuilder();
+        for (ReclaimedLease held : request.getLeasesList()) {
+            var id = new InodeId(held.getInode());
+            LeaseMode mode = held.getWrite() ? LeaseMode.WRITE : LeaseMode.READ;
+            LeaseState lease = isOwn.test(id) ? leases.reclaim(session.id(), id, mode) : null;
+            reply.addGenerations(lease == null ? 0 : lease.generation());
+        }
+        rpc.reply(reply.build());
+    }
+
+    /**
+     * A session must get no lease in another volume. In a cluster with one volume all numbers that
+     * were drawn belong to this volume, so no inode is read while all mounts wait.
+     */
+    private Predicate<InodeId> ownInodes(Session session) {
+        if (log.read(tables -> tables.volumes().size()) > 1) {
+            return id -> exists(session, id);
+        }
+        long last = log.read(tables -> tables.counter(Counter.INODE));
+        return id -> Long.compareUnsigned(id.value(), last) <= 0;
+    }
+
     // ---- READ_DIRECTORY ----
 
     void readDirectory(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
         if (!exists(session, id)) {
-            rpc.reply(ReadDirectoryReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+            replyUnleased(
+                    rpc, ReadDirectoryReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
             return;
         }
         leases.request(
@@ -355,7 +406,10 @@ public final class ReadService {
                         .distinct()
                         .toList();
         Runnable answer =
-                () -> rpc.reply(page(session, request, leases.held(session.id(), directory)));
+                () -> {
+                    LeaseState held = leases.held(session.id(), directory);
+                    reply(rpc, held, page(session, request, held));
+                };
         leases.request(session.id(), needs, new BatchWaiter(rpc, session, answer));
     }
 

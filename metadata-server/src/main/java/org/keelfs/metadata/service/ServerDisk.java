@@ -48,11 +48,9 @@ public final class ServerDisk {
     /**
      * Whether a batch has to wait. A mount has answered most commands already, so a refusal would
      * lose them. The reserve takes what mounts decided before they learned that the disk is full.
-     * Commands that the server has answered before must come back in any case.
      */
     boolean holdsBack(SubmitRequest batch) {
-        return !batch.getSentAgain()
-                && batch.getCommandsList().stream()
+        return batch.getCommandsList().stream()
                         .anyMatch(
                                 c ->
                                         c.hasCreate()

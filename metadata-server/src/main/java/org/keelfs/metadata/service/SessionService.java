@@ -214,7 +214,8 @@ public final class SessionService {
                 new OpenSessionCommand(
                         request.getVolume(),
                         request.getMountId().toByteArray(),
-                        subject.toByteArray());
+                        subject.toByteArray(),
+                        terms.leaseTermMs());
         return log.submitSynced(command)
                 .whenCompleteAsync(
                         (_, failure) -> {
@@ -271,11 +272,11 @@ public final class SessionService {
     }
 
     /**
-     * Refuses a call that was sent to an earlier start of this server. This start may not know all
-     * that the session did, and a refusal by it would make the mount lose data.
+     * Refuses a call that was sent to an earlier start of this server. The mount has to reclaim all
+     * its leases from this start.
      */
     void requireAsked(long asked) {
-        if (asked != 0 && asked != incarnation) {
+        if (asked != incarnation) {
             throw new RpcException(RpcStatus.BUSY, "the metadata server has restarted once more");
         }
     }
@@ -305,10 +306,10 @@ public final class SessionService {
             rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
             return;
         }
+        layouts.resumeParked();
         rpc.reply(
                 RenewReply.newBuilder()
                         .setServerTimeMs(serverTimeMs())
-                        .setSyncedPosition(log.syncedPosition())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
                         .build());
@@ -324,7 +325,7 @@ public final class SessionService {
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,
-                log.submit(new EndSessionCommand(id, false))
+                log.submitSynced(new EndSessionCommand(id, false))
                         .thenApplyAsync(
                                 _ -> {
                                     ends.onEnded(id, () -> leases.close(id));

@@ -7,7 +7,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -30,14 +29,12 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CommandQueue;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
 import org.keelfs.namespace.SessionRow;
-import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
@@ -47,15 +44,14 @@ import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.SyncReply;
-import org.keelfs.wire.proto.MetadataProto.SyncRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Applies batches of namespace commands. The service recalls the leases of other mounts on what the
  * batch changes, fences chunks that an evicted session could still reach, submits the batch as one
- * log record, and answers. Confined to the service's executor.
+ * log record, and answers when the record is durable. Until then no other session gets a lease on
+ * its inodes. Confined to the service's executor.
  */
 public final class SubmitService {
     private static final Logger LOG = LoggerFactory.getLogger(SubmitService.class);
@@ -120,29 +116,12 @@ public final class SubmitService {
         return commandCount;
     }
 
-    void sync(RpcRequest rpc, SyncRequest request) {
-        if (request.getServerIncarnation() != incarnation) {
-            rpc.fail(
-                    RpcStatus.BUSY,
-                    "the metadata server has restarted: send what was not synced again first");
-            return;
-        }
-        CallAnswers.send(
-                rpc,
-                log.sync(request.getPosition())
-                        .thenApply(
-                                synced ->
-                                        SyncReply.newBuilder().setSyncedPosition(synced).build()));
-    }
-
     void submit(RpcRequest rpc, Session session, SubmitRequest request) {
         if (disk.holdsBack(request)) {
             throw new RpcException(RpcStatus.BUSY, "the disk of the metadata server is full");
         }
         if (request.getServerIncarnation() != incarnation) {
-            rpc.fail(
-                    RpcStatus.BUSY,
-                    "the metadata server has restarted: first repeat the commands that it may have lost");
+            rpc.fail(RpcStatus.BUSY, "the metadata server has restarted: reclaim the leases first");
             return;
         }
         // An empty batch would share its sequence number with the next batch.
@@ -180,22 +159,26 @@ public final class SubmitService {
         try {
             step.run();
         } catch (RuntimeException e) {
-            end(batch);
-            CallAnswers.fail(batch.rpc, e);
-            release(batch, log.appliedPosition());
+            whenDurable(
+                    () -> {
+                        end(batch);
+                        CallAnswers.fail(batch.rpc, e);
+                        release(batch);
+                    });
         }
     }
 
-    /**
-     * Lets other sessions have the inodes of the batch.
-     *
-     * @param position that the log has to sync before; 0: none
-     */
-    private void release(Batch batch, long position) {
+    /** Runs the step when all records so far are durable, or the log has failed. */
+    private void whenDurable(Runnable step) {
+        var _ = log.syncRead().whenCompleteAsync((_, _) -> step.run(), executor);
+    }
+
+    /** Lets other sessions have the inodes of the batch. */
+    private void release(Batch batch) {
         long token = batch.token;
         batch.token = 0;
         if (token != 0) {
-            leases.logged(token, position);
+            leases.applied(token);
         }
     }
 
@@ -206,7 +189,6 @@ public final class SubmitService {
         leases.request(
                 batch.session.id(),
                 List.copyOf(batch.needs),
-                batch.request.getSentAgain(),
                 new LeaseDriver.CallWaiter() {
                     @Override
                     public void granted(long token, List<LeaseState> states) {
@@ -271,7 +253,7 @@ public final class SubmitService {
         if (position != log.appliedPosition()
                 && !batch.needs.containsAll(log.read(tables -> needs(tables, batch)))) {
             // During the wait other commands changed the names: they refer to other inodes now.
-            release(batch, 0);
+            release(batch);
             clear(batch);
             return;
         }
@@ -326,7 +308,7 @@ public final class SubmitService {
                                     LOG.warn(
                                             "Cannot fence chunks that an evicted mount may still write: {}",
                                             Futures.cause(failure).getMessage());
-                                    release(batch, 0);
+                                    release(batch);
                                     end(batch);
                                     batch.rpc.fail(
                                             RpcStatus.BUSY,
@@ -335,27 +317,29 @@ public final class SubmitService {
                                 executor);
     }
 
-    /** Step 3: write one log record. */
+    /**
+     * Step 3: write one log record, and wait until it is durable. A repeated batch and a refused
+     * command wait too: their answers rest on earlier records.
+     */
     private void apply(Batch batch) {
-        boolean sync =
-                cutsChunk(batch)
-                        || onlyPins(batch)
-                        || leases.isChangedByOthers(batch.session.id(), batch.needs);
-        long lastInode = lastInode();
         var command =
                 new SubmitCommand(
                         batch.session.id(),
                         batch.key.firstSequence(),
                         batch.commands,
                         batch.request.getAcknowledgedSequence());
+        var applied = command.submitTo(log);
+        if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
+            // Nothing depends on access times, so they keep no reader waiting.
+            release(batch);
+        }
+        // The first commands of a batch that failed may be in the log.
         var _ =
-                command.submitTo(log)
-                        .thenComposeAsync(
-                                done -> synced(batch, done, sync || lastInode != lastInode()),
-                                executor)
+                log.syncRead()
+                        .thenCompose(_ -> applied)
                         .whenCompleteAsync(
                                 (done, failure) ->
-                                        guarded(batch, () -> onApplied(batch, done, failure)),
+                                        guarded(batch, () -> onDurable(batch, done, failure)),
                                 executor);
     }
 
@@ -363,7 +347,7 @@ public final class SubmitService {
      * Answers with the new leases first. Only then other sessions may cause recalls, so a mount
      * gets every grant before its recall.
      */
-    private void onApplied(
+    private void onDurable(
             Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
         end(batch);
         if (failure == null) {
@@ -372,12 +356,7 @@ public final class SubmitService {
         } else {
             fail(batch, failure);
         }
-        // Nothing depends on access times, so they keep no reader waiting.
-        boolean seen =
-                batch.needs.stream().anyMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS);
-        // The first commands of a batch that failed may be in the log.
-        long position = failure == null ? done.position() : log.appliedPosition();
-        release(batch, seen ? position : 0);
+        release(batch);
     }
 
     /** The mount forgets the lease of an inode that it has removed, and never returns it. */
@@ -398,46 +377,6 @@ public final class SubmitService {
                 .forEach(inode -> leases.drop(batch.session.id(), inode));
     }
 
-    /** The mount keeps an open file, because another mount may be about to remove it. */
-    private static boolean onlyPins(Batch batch) {
-        return batch.request.getCommandsList().stream().allMatch(c -> c.getPin().getPinned());
-    }
-
-    private boolean cutsChunk(Batch batch) {
-        return batch.commands.stream()
-                .anyMatch(
-                        issued ->
-                                issued.command() instanceof SetAttributesCommand set
-                                        && set.size() != null
-                                        && log.read(set::cutsChunk));
-    }
-
-    /** The highest inode number that a command or a pool has used. */
-    private long lastInode() {
-        return log.read(tables -> tables.counter(Counter.INODE));
-    }
-
-    /**
-     * Waits until the record is on disk, for answers that a power cut must not undo. After a cut
-     * through a chunk the mount erases bytes at the nodes: with its old size the file would show
-     * zeros. After a grant of inode numbers the mount uses them: a second grant would give them to
-     * other files. Behind a command of another session, a power cut could change the order of the
-     * two.
-     *
-     * <p>For an fsync(2) the sync begins at once. The answer waits only for a quick disk: the
-     * mount's next commands and lookups wait for this answer.
-     */
-    private CompletableFuture<Submitted<List<CommandResult>>> synced(
-            Batch batch, Submitted<List<CommandResult>> done, boolean needed) {
-        if (needed || batch.request.getSync()) {
-            var sync = log.sync(done.position());
-            if (needed || log.syncsQuickly()) {
-                return sync.thenApply(_ -> done);
-            }
-        }
-        return CompletableFuture.completedFuture(done);
-    }
-
     private static void fail(Batch batch, Throwable failure) {
         boolean gone = Futures.cause(failure) instanceof FsException e && e.errno() == Errno.ESTALE;
         if (gone) {
@@ -449,10 +388,7 @@ public final class SubmitService {
 
     private SubmitReply reply(Batch batch, Submitted<List<CommandResult>> done) {
         commandCount += done.result().size();
-        var reply =
-                SubmitReply.newBuilder()
-                        .setPosition(done.position())
-                        .setSyncedPosition(log.syncedPosition());
+        var reply = SubmitReply.newBuilder();
         boolean numbered = false;
         for (int i = 0; i < done.result().size(); i++) {
             CommandResult result = done.result().get(i);
@@ -474,12 +410,13 @@ public final class SubmitService {
 
     /**
      * The session that chose the inode's number has used the inode since. So it always gets the
-     * lease, above all limits. After a restart of the server it reclaims the lease itself.
+     * lease, above all limits. That holds during the grace period too: the mount does not reclaim a
+     * lease whose grant it has not seen.
      */
     private CommandResult withLease(Batch batch, Command command, CommandResult result) {
         InodeId id = new InodeId(result.getInode().getInode());
         SessionId session = batch.session.id();
-        boolean made = command.getCreate().getInode() != 0 && !batch.request.getSentAgain();
+        boolean made = command.getCreate().getInode() != 0;
         // A repeated command gets its recorded answer, and the file may have changed since.
         InodeRow row = made ? null : log.read(tables -> tables.inode(id));
         if (row != null && row.attributes().version() != result.getInode().getVersion()) {

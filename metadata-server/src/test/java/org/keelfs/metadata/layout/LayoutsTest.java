@@ -103,11 +103,6 @@ class LayoutsTest {
             return log.appliedPosition();
         }
 
-        @Override
-        public boolean syncsQuickly() {
-            return log.syncsQuickly();
-        }
-
         void tellNext() {
             late.remove().run();
         }
@@ -224,7 +219,7 @@ class LayoutsTest {
                 new LeaseTableConfig(
                         30 * SECOND, 5 * SECOND, 30 * SECOND, 600 * SECOND, 5 * SECOND, 100, 1000);
         var table = new LeaseTable(times, 1, epochs::last);
-        leases = new LeaseDriver(table, log, clock, NO_PORT, new Neighbours(log), Runnable::run);
+        leases = new LeaseDriver(table, clock, NO_PORT, new Neighbours(log), Runnable::run);
         leases.open(A);
         leases.open(B);
         var issuer =

@@ -87,7 +87,6 @@ final class StoodStillTest {
             var leases =
                     new LeaseDriver(
                             new LeaseTable(times, 1, () -> 0),
-                            log,
                             new ManualClock(),
                             new Evictions(),
                             new Neighbours(log),
