@@ -28,7 +28,14 @@ final class PeerPool implements RpcClient {
         this.slots = new PeerSlot[connections];
         for (int i = 0; i < connections; i++) {
             slots[i] =
-                    new PeerSlot(transport, transport.nextLoop(), host, port, expected, incoming);
+                    new PeerSlot(
+                            transport,
+                            transport.nextLoop(),
+                            host,
+                            port,
+                            expected,
+                            incoming,
+                            transport.config().backoffMaxMs());
         }
     }
 

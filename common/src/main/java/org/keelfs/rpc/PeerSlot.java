@@ -38,11 +38,13 @@ final class PeerSlot {
     private final ExpectedPeer expected;
     private final RpcHandler incoming;
     private final CallFactory outgoing;
+    private final int unreachableBackoffMs;
 
     private final ArrayDeque<RpcCall> waiting = new ArrayDeque<>();
     private volatile @Nullable Link link;
     private @Nullable Attempt attempt;
     private @Nullable Failure lastFailure;
+    private @Nullable Channel channel;
     private boolean closed;
 
     /** An attempt to connect that is under way. */
@@ -59,13 +61,18 @@ final class PeerSlot {
      */
     private record Failure(int count, long retryNs, RpcStatus status, String reason, Level level) {}
 
+    /**
+     * @param unreachableBackoffMs longest pause before the next attempt, unless the peer refused
+     */
     PeerSlot(
             RpcTransport transport,
             EventLoop loop,
             String host,
             int port,
             ExpectedPeer expected,
-            RpcHandler incoming) {
+            RpcHandler incoming,
+            int unreachableBackoffMs) {
+        this.unreachableBackoffMs = unreachableBackoffMs;
         this.transport = transport;
         this.config = transport.config();
         this.loop = loop;
@@ -85,6 +92,11 @@ final class PeerSlot {
     TransferProgress progress() {
         Link current = link;
         return current == null ? TransferProgress.NONE : current.progress();
+    }
+
+    /** The present connection, or null. */
+    @Nullable Link link() {
+        return link;
     }
 
     boolean isConnected() {
@@ -236,6 +248,7 @@ final class PeerSlot {
         lastFailure = null;
         attempt = null;
         link = up;
+        channel = succeeded.channel;
         up.onClose(() -> onLost(up));
         RpcCall call;
         while ((call = waiting.poll()) != null) {
@@ -267,7 +280,8 @@ final class PeerSlot {
             LOG.atLevel(level).log("cannot connect to {}: {}", Endpoints.of(host, port), reason);
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
-        long retryNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures));
+        long retryNs =
+                System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures, status));
         lastFailure = new Failure(failures, retryNs, status, reason, level);
         RpcCall call;
         while ((call = waiting.poll()) != null) {
@@ -276,10 +290,33 @@ final class PeerSlot {
     }
 
     /** Doubles with each failure up to the limit, with a jitter of half of it. */
-    private long backoffMs(int failures) {
+    private long backoffMs(int failures, RpcStatus status) {
+        int maxMs = status == RpcStatus.UNREACHABLE ? unreachableBackoffMs : config.backoffMaxMs();
         int doublings = Math.min(failures - 1, 20);
-        long backoff = Math.min((long) config.backoffFirstMs() << doublings, config.backoffMaxMs());
+        long backoff = Math.min((long) config.backoffFirstMs() << doublings, maxMs);
         return backoff / 2 + ThreadLocalRandom.current().nextLong(backoff / 2 + 1);
+    }
+
+    /**
+     * Ends the connection and its calls now. The next call connects again. The socket is closed
+     * below TLS, which would wait for a stopped peer and deliver its messages meanwhile.
+     */
+    void abort(String reason) {
+        Link current = link;
+        link = null;
+        if (current != null && channel != null && channel.isOpen()) {
+            current.close(reason);
+            var _ = channel.pipeline().firstContext().close();
+        }
+        Attempt begun = attempt;
+        attempt = null;
+        if (begun != null && begun.channel != null) {
+            var _ = begun.channel.close();
+        }
+        for (RpcCall call : List.copyOf(waiting)) {
+            waiting.remove();
+            call.fail(RpcStatus.UNREACHABLE, reason);
+        }
     }
 
     private void closeOnLoop() {

@@ -195,7 +195,7 @@ public final class RpcTransport implements AutoCloseable {
                 RpcTransport::takeNoCall);
     }
 
-    private static void takeNoCall(RpcRequest request) {
+    static void takeNoCall(RpcRequest request) {
         request.fail(RpcStatus.REFUSED, "this side takes no calls");
     }
 
@@ -294,6 +294,10 @@ public final class RpcTransport implements AutoCloseable {
 
     ByteBufAllocator allocator() {
         return allocator;
+    }
+
+    void closeAtEnd(AutoCloseable part) {
+        open.add(part);
     }
 
     void forget(AutoCloseable closed) {

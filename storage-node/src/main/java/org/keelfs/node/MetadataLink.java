@@ -4,8 +4,8 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
@@ -13,7 +13,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.node.service.DropService;
 import org.keelfs.node.service.SectorService;
 import org.keelfs.process.DaemonProcess;
-import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
@@ -67,7 +67,7 @@ final class MetadataLink implements AutoCloseable {
      */
     private static final int REPORT_CHUNKS = 4_096;
 
-    private final RpcClient server;
+    private final LeaderFinder server;
     private final StoreReports reports;
     private final PeerChecks peers;
     private final SectorService sectors;
@@ -75,7 +75,11 @@ final class MetadataLink implements AutoCloseable {
     private final Consumer<Throwable> onFatal;
     private final ServerState kept;
     private final Thread thread;
-    private final CountDownLatch stopped = new CountDownLatch(1);
+
+    /** A permit ends the pause between two heartbeats. */
+    private final Semaphore wake = new Semaphore(0);
+
+    private volatile boolean stopped;
 
     private int node;
     private long heartbeatMs = FIRST_HEARTBEAT_MS;
@@ -96,7 +100,7 @@ final class MetadataLink implements AutoCloseable {
     private boolean dropping;
 
     MetadataLink(
-            RpcClient server,
+            LeaderFinder server,
             StoreReports reports,
             PeerChecks peers,
             SectorService sectors,
@@ -112,6 +116,8 @@ final class MetadataLink implements AutoCloseable {
         peers.revoke(kept.revocations());
         this.thread = new Thread(this::run, "metadata-link");
         thread.setDaemon(true);
+        // A new leader places no chunk on this node before the node has registered.
+        server.onNewLeader(wake::release);
         thread.start();
     }
 
@@ -202,7 +208,7 @@ final class MetadataLink implements AutoCloseable {
         LOG.error("the cluster refuses this store: {}", reason);
         node = 0;
         sectors.onRegistered(node);
-        stopped.countDown();
+        stop();
         onFatal.accept(new FsException(errno, reason));
     }
 
@@ -272,12 +278,20 @@ final class MetadataLink implements AutoCloseable {
     }
 
     private boolean awaitStop() throws InterruptedException {
-        return stopped.await(Math.min(heartbeatMs, heartbeatMaxMs()), TimeUnit.MILLISECONDS);
+        if (wake.tryAcquire(Math.min(heartbeatMs, heartbeatMaxMs()), TimeUnit.MILLISECONDS)) {
+            int _ = wake.drainPermits();
+        }
+        return stopped;
+    }
+
+    private void stop() {
+        stopped = true;
+        wake.release();
     }
 
     @Override
     public void close() {
-        stopped.countDown();
+        stop();
         try {
             thread.join(2 * CALL_TIMEOUT_MS);
         } catch (InterruptedException e) {

@@ -35,8 +35,8 @@ import org.keelfs.node.store.HolePuncher;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreLock;
 import org.keelfs.process.Diagnosis;
+import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcAuthority;
-import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
@@ -155,10 +155,15 @@ public final class RunningNode implements AutoCloseable {
         }
     }
 
-    /** Connects to the metadata server, which also renews the certificate of this node. */
-    private RpcClient metadataServer() {
+    /** Finds the leading metadata server, which also renews the certificate of this node. */
+    private LeaderFinder metadataServer() {
         var server =
-                transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
+                new LeaderFinder(
+                        transport,
+                        config.metadataHost(),
+                        config.metadataPort(),
+                        config.cert(),
+                        task -> startThread("member-list", task));
         open.push(
                 new CertificateKeeper(
                         () -> identity(config),

@@ -2,10 +2,14 @@ package org.keelfs.cli.admin;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
-
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.ExecutionException;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
@@ -22,6 +26,7 @@ import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.HealReply;
@@ -40,11 +45,6 @@ import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 
-import java.io.IOException;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.ExecutionException;
-
 /** Calls of an administrator to the metadata server, one at a time. */
 public final class AdminConnection implements AutoCloseable {
     private static final long CALL_TIMEOUT_MS = 10_000;
@@ -58,8 +58,7 @@ public final class AdminConnection implements AutoCloseable {
     private static final int COUNTED_LOOKS = 100;
 
     private final RpcTransport transport;
-    private final RpcClient server;
-    private final String host;
+    private final LeaderFinder server;
 
     public AdminConnection(AdminConfig config) throws IOException {
         transport =
@@ -67,8 +66,13 @@ public final class AdminConnection implements AutoCloseable {
                         TlsFiles.load(
                                 config.ca(), config.cert(), config.key(), Role.ADMIN, Role.CLIENT),
                         RpcConfig.DEFAULT);
-        host = config.metadataHost();
-        server = transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
+        server =
+                new LeaderFinder(
+                        transport,
+                        config.metadataHost(),
+                        config.metadataPort(),
+                        config.cert(),
+                        Thread::startVirtualThread);
     }
 
     public StatusReply status() throws InterruptedException {
@@ -108,9 +112,14 @@ public final class AdminConnection implements AutoCloseable {
         return reply;
     }
 
-    /** Host of the metadata server. */
+    /** The leader's last answer to FIND_LEADER; without a leader, that of any server. */
+    public FindLeaderReply view() {
+        return server.view();
+    }
+
+    /** Host of the metadata server that answered last. */
     String host() {
-        return host;
+        return server.host();
     }
 
     DashboardReply dashboard() throws InterruptedException {
@@ -223,7 +232,7 @@ public final class AdminConnection implements AutoCloseable {
     /** Whether a server that still starts would fail a call in this way. */
     public static boolean mayBeStarting(RpcException failure) {
         return switch (failure.status()) {
-            case UNREACHABLE, DEADLINE, BUSY -> true;
+            case UNREACHABLE, DEADLINE, BUSY, NOT_LEADER -> true;
             default -> false;
         };
     }

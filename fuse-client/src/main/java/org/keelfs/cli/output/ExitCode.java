@@ -62,7 +62,7 @@ public final class ExitCode {
             case RpcException e ->
                     switch (e.status()) {
                         case REFUSED -> REFUSED;
-                        case UNREACHABLE, DEADLINE -> UNREACHABLE;
+                        case UNREACHABLE, DEADLINE, NOT_LEADER -> UNREACHABLE;
                         default -> FAILURE;
                     };
             case FsException e ->

@@ -26,7 +26,7 @@ public final class WaitReasons {
     private final FileLocks locks;
     private final ChunkIo chunks;
     private final BufferedFileData data;
-    private final String serverAddress;
+    private final Supplier<String> serverAddress;
     private final Supplier<@Nullable ExplainReply> server;
 
     /**
@@ -39,7 +39,7 @@ public final class WaitReasons {
             FileLocks locks,
             ChunkIo chunks,
             BufferedFileData data,
-            String serverAddress,
+            Supplier<String> serverAddress,
             Supplier<@Nullable ExplainReply> server) {
         this.root = root;
         this.names = names;
@@ -70,7 +70,7 @@ public final class WaitReasons {
             return "storage nodes: " + silent;
         }
         if (others == null) {
-            return "the metadata server at " + serverAddress + ", which does not answer";
+            return "the metadata server at " + serverAddress.get() + ", which does not answer";
         }
         return Stream.of(
                         others.getBlockersList().stream()

@@ -7,6 +7,7 @@ import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 
@@ -19,6 +20,7 @@ final class SessionOpener {
     private final RpcCaller rpc;
     private final Runnable pause;
     private byte[] mountId;
+    private boolean opened;
 
     /**
      * @param pause before another attempt
@@ -44,6 +46,7 @@ final class SessionOpener {
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
         }
+        opened = true;
         return reply;
     }
 
@@ -63,6 +66,10 @@ final class SessionOpener {
                                 "metadata server, OPEN_SESSION");
                 return Answers.decoded(reply, OpenSessionReply.parser());
             } catch (RpcException e) {
+                // No majority answers. A running mount waits for one, and a command says so.
+                if (e.status() == RpcStatus.NOT_LEADER && !opened) {
+                    throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
+                }
                 if (!Answers.isRetryable(e.status()) || System.nanoTime() > deadlineNs) {
                     throw new FsException(Errno.EIO, "cannot open a session: " + e.getMessage(), e);
                 }

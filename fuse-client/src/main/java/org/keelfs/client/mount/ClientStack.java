@@ -15,10 +15,11 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -51,10 +52,13 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.process.Diagnosis;
 import org.keelfs.process.Release;
-import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.LeaderFinder;
+import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -73,8 +77,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClientStack implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientStack.class);
-
-    private static final int METADATA_CONNECTIONS = 1;
 
     /** Two connections, so that the encryption of one frame does not hold up the next. */
     private static final int NODE_CONNECTIONS = 2;
@@ -107,10 +109,11 @@ public final class ClientStack implements AutoCloseable {
             Executors.newSingleThreadScheduledExecutor(daemon("keelfs-timer"));
     private final ExecutorService blocking = Executors.newVirtualThreadPerTaskExecutor();
 
+    private final LeaderFinder leader;
     private final MetadataSession session;
 
     /** For calls that must not wait behind those of programs. */
-    private final RpcClient control;
+    private final RpcCaller control;
 
     private final Leases leases;
     private final FileLocks locks;
@@ -149,9 +152,13 @@ public final class ClientStack implements AutoCloseable {
         this.transport = new RpcTransport(tls(), RpcConfig.DEFAULT);
         closers.push(transport::close);
         closers.push(timer::shutdownNow);
-        this.control =
-                transport.connect(config.metadataHost(), config.metadataPort(), Role.METADATA, 1);
-        this.session = newSession();
+        var incoming =
+                new AtomicReference<RpcHandler>(
+                        request -> request.fail(RpcStatus.BUSY, "the mount starts"));
+        this.leader = newFinder(request -> incoming.get().onRequest(request));
+        this.control = leader.side();
+        this.session = newSession(incoming::set);
+        leader.onNewLeader(session::onServerChanged);
         closers.push(session::close);
         long timeoutMs = config.operationTimeoutMs();
         this.leases = new Leases(session, timeoutMs);
@@ -210,7 +217,17 @@ public final class ClientStack implements AutoCloseable {
         return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT);
     }
 
-    private MetadataSession newSession() {
+    private LeaderFinder newFinder(RpcHandler incoming) {
+        return new LeaderFinder(
+                transport,
+                config.metadataHost(),
+                config.metadataPort(),
+                config.cert(),
+                blocking,
+                incoming);
+    }
+
+    private MetadataSession newSession(Consumer<RpcHandler> incoming) {
         var sessionConfig =
                 new SessionConfig(
                         config.volume(),
@@ -220,13 +237,10 @@ public final class ClientStack implements AutoCloseable {
         return new MetadataSession(
                 sessionConfig,
                 new Events(),
-                handler ->
-                        transport.connect(
-                                config.metadataHost(),
-                                config.metadataPort(),
-                                Role.METADATA,
-                                METADATA_CONNECTIONS,
-                                handler),
+                handler -> {
+                    incoming.accept(handler);
+                    return leader;
+                },
                 control,
                 transport.progress(),
                 Clock.SYSTEM,
@@ -302,7 +316,7 @@ public final class ClientStack implements AutoCloseable {
                         locks,
                         io,
                         data,
-                        Endpoints.of(config.metadataHost(), config.metadataPort()),
+                        leader::address,
                         this::othersInTheWay);
         return new MountInspector(
                 Host.name(),

@@ -1,0 +1,101 @@
+package org.keelfs.rpc;
+
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** A call of a {@link LeaderFinder} over all its attempts, and its result. Thread-safe. */
+final class LeaderCall extends CompletableFuture<RpcReply> {
+    private final RpcMethod method;
+    private final MessageLite body;
+    private final long timeoutMs;
+    private final Consumer<RpcReply> onReply;
+    private final boolean aside;
+    private final long beganNs = System.nanoTime();
+    private volatile @Nullable CompletableFuture<RpcReply> attempt;
+
+    /**
+     * @param aside whether it takes the second connection
+     */
+    LeaderCall(
+            RpcMethod method,
+            MessageLite body,
+            long timeoutMs,
+            Consumer<RpcReply> onReply,
+            boolean aside) {
+        this.method = method;
+        this.body = body;
+        this.timeoutMs = timeoutMs;
+        this.onReply = onReply;
+        this.aside = aside;
+    }
+
+    boolean isAside() {
+        return aside;
+    }
+
+    long waitedNs() {
+        return System.nanoTime() - beganNs;
+    }
+
+    boolean isOverdue() {
+        return leftMs() <= 0;
+    }
+
+    private long leftMs() {
+        return timeoutMs - TimeUnit.NANOSECONDS.toMillis(waitedNs());
+    }
+
+    /**
+     * Makes an attempt. A reply completes this call, and a failure is left to the finder.
+     *
+     * @param leads whether a reply of this server still counts. Another thread may send a call to
+     *     the old leader just after the change
+     */
+    void send(ServerAddress to, BooleanSupplier leads, Consumer<Throwable> onFailure) {
+        if (isDone()) {
+            return;
+        }
+        Consumer<RpcReply> checked =
+                reply -> {
+                    if (!leads.getAsBoolean()) {
+                        throw new RpcException(
+                                RpcStatus.UNREACHABLE,
+                                method + " to " + to + ": another metadata server leads");
+                    }
+                    onReply.accept(reply);
+                };
+        var sent = (aside ? to.side : to.main).call(method, body, List.of(), leftMs(), checked);
+        attempt = sent;
+        var _ =
+                sent.whenComplete(
+                        (reply, failure) -> {
+                            if (failure != null) {
+                                onFailure.accept(failure);
+                            } else if (!complete(reply)) {
+                                reply.release();
+                            }
+                        });
+        if (isCancelled()) {
+            sent.cancel(false);
+        }
+    }
+
+    void fail(RpcStatus status, String reason) {
+        completeExceptionally(new RpcException(status, method + ": " + reason));
+    }
+
+    @Override
+    public boolean cancel(boolean mayInterruptIfRunning) {
+        boolean cancelled = super.cancel(mayInterruptIfRunning);
+        var sent = attempt;
+        if (cancelled && sent != null) {
+            sent.cancel(mayInterruptIfRunning);
+        }
+        return cancelled;
+    }
+}

@@ -1,0 +1,434 @@
+package org.keelfs.rpc;
+
+import com.google.protobuf.MessageLite;
+import io.netty.channel.EventLoop;
+import java.nio.file.Path;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.base.Invariant;
+import org.keelfs.base.TransferProgress;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends calls to the metadata server that leads (DESIGN, "Finding the leader"). Thread-safe. The
+ * state and all connections belong to one event loop, so no reply of an old leader is handled after
+ * the change to a new one.
+ *
+ * <p>Calls wait while no leader is known, and a call that a server answers NOT_LEADER is sent
+ * again. A call that was under way at a change ends UNREACHABLE: only its caller knows whether it
+ * may be repeated. A waiting call ends NOT_LEADER when no majority of the servers answers. With a
+ * single server, calls go to the configured address without a question before.
+ */
+public final class LeaderFinder implements RpcClient {
+    private static final Logger LOG = LoggerFactory.getLogger(LeaderFinder.class);
+
+    /** Pause between two questions to a server during a search. */
+    private static final long SEARCH_NS = 100_000_000;
+
+    /** A search that takes longer is no election. It goes on with the pause {@link #WATCH_NS}. */
+    private static final long QUICK_NS = 30_000_000_000L;
+
+    /** Pause between two looks at the leader's connection. */
+    private static final long WATCH_NS = 250_000_000;
+
+    /** Pause between two questions to the leader of a group. They bring changes of the members. */
+    private static final long POLL_NS = 750_000_000;
+
+    /** The other servers are asked when the leader has not answered a question for this long. */
+    private static final long SILENCE_NS = 500_000_000;
+
+    /** A connection to a follower is closed after this time without a question. */
+    private static final long IDLE_NS = 10_000_000_000L;
+
+    /** A call waits this long for a majority. A server that restarts is often back by then. */
+    private static final long MAJORITY_NS = 3_000_000_000L;
+
+    /** Servers with old lists may name different members. */
+    private static final int ADDRESSES_MAX = 64;
+
+    private final RpcTransport transport;
+    private final EventLoop loop;
+    private final RpcHandler incoming;
+    private final StoredMembers stored;
+    private final ServerAddress configured;
+    private final Map<String, ServerAddress> addresses = new LinkedHashMap<>();
+    private final LeaderChoice<ServerAddress> choice = new LeaderChoice<>();
+    private final ArrayDeque<LeaderCall> waiting = new ArrayDeque<>();
+
+    /** Gets new calls. Null: they wait. */
+    private volatile @Nullable ServerAddress route;
+
+    /** The last server that got calls. */
+    private volatile ServerAddress used;
+
+    private volatile FindLeaderReply view = FindLeaderReply.getDefaultInstance();
+    private volatile Runnable onNewLeader = () -> {};
+
+    /** The last answer of a leader. */
+    private @Nullable FindLeaderReply led;
+
+    private List<MetadataMember> members;
+    private long foundNs = System.nanoTime();
+    private @Nullable Future<?> tick;
+    private boolean closed;
+
+    /**
+     * Begins to look for the leader. The finder is closed with the transport.
+     *
+     * @param host with the port: the configured address
+     * @param certificate of this process; the {@link MemberList} is beside it
+     * @param blocking writes that list
+     * @param incoming takes the calls of the leader
+     */
+    public LeaderFinder(
+            RpcTransport transport,
+            String host,
+            int port,
+            Path certificate,
+            Executor blocking,
+            RpcHandler incoming) {
+        this.transport = transport;
+        this.loop = transport.nextLoop();
+        this.incoming = incoming;
+        this.stored = new StoredMembers(MemberList.fileBeside(certificate), blocking);
+        this.configured = new ServerAddress(transport, loop, host, port, incoming);
+        this.used = configured;
+        this.members = stored.members();
+        addresses.put(configured.toString(), configured);
+        addAddresses(members);
+        this.route = isAlone() ? configured : null;
+        transport.closeAtEnd(this);
+        loop.execute(this::onTick);
+    }
+
+    /** The same for a process that takes no calls of the leader. */
+    public LeaderFinder(
+            RpcTransport transport, String host, int port, Path certificate, Executor blocking) {
+        this(transport, host, port, certificate, blocking, RpcTransport::takeNoCall);
+    }
+
+    /** Sets what runs when the incarnation changes. It runs on the event loop and must not wait. */
+    public void onNewLeader(Runnable action) {
+        onNewLeader = action;
+    }
+
+    /** The leader's last answer; without a leader, that of any server. Empty before the first. */
+    public FindLeaderReply view() {
+        return view;
+    }
+
+    /** Host of the last server that got calls, as this process reaches it. */
+    public String host() {
+        return used.host;
+    }
+
+    /** A second connection to the leader, for calls that must not wait behind long frames. */
+    public RpcCaller side() {
+        return (method, body, payload, timeoutMs) ->
+                begin(new LeaderCall(method, body, timeoutMs, _ -> {}, true), payload);
+    }
+
+    @Override
+    public CompletableFuture<RpcReply> call(
+            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        return begin(new LeaderCall(method, body, timeoutMs, _ -> {}, false), payload);
+    }
+
+    @Override
+    public CompletableFuture<RpcReply> call(
+            RpcMethod method, MessageLite body, long timeoutMs, Consumer<RpcReply> onReply) {
+        return begin(new LeaderCall(method, body, timeoutMs, onReply, false), List.of());
+    }
+
+    @Override
+    public String address() {
+        return used.toString();
+    }
+
+    @Override
+    public boolean isConnected() {
+        ServerAddress to = route;
+        return to != null && to.main.isConnected();
+    }
+
+    @Override
+    public TransferProgress progress() {
+        return () -> used.main.progress().idleNs();
+    }
+
+    @Override
+    public void close() {
+        transport.forget(this);
+        var _ = onLoop(this::closeOnLoop);
+        stored.awaitWritten();
+    }
+
+    private CompletableFuture<RpcReply> begin(LeaderCall call, List<PayloadBuffer> payload) {
+        Invariant.check(payload.isEmpty(), "a call to a metadata server has no payload");
+        ServerAddress to = route;
+        if (to != null) {
+            send(call, to);
+        } else if (!onLoop(() -> sendOrWait(call))) {
+            call.fail(RpcStatus.UNREACHABLE, "the transport is closed");
+        }
+        return call;
+    }
+
+    private void send(LeaderCall call, ServerAddress to) {
+        call.send(to, () -> to.equals(used), failure -> onFailure(call, to, failure));
+    }
+
+    private void onFailure(LeaderCall call, ServerAddress at, Throwable failure) {
+        RpcStatus status = failure instanceof RpcException e ? e.status() : RpcStatus.FAILED;
+        if (status == RpcStatus.NOT_LEADER && onLoop(() -> onNotLeader(call, at))) {
+            return;
+        }
+        if (status == RpcStatus.UNREACHABLE && !call.isAside()) {
+            var _ = onLoop(() -> onLost(at));
+        }
+        call.completeExceptionally(failure);
+    }
+
+    private boolean onLoop(Runnable action) {
+        try {
+            loop.execute(action);
+            return true;
+        } catch (RejectedExecutionException e) {
+            return false;
+        }
+    }
+
+    // ---- event loop ----
+
+    /** Whether the configured address is the only one. No call can then reach a wrong server. */
+    private boolean isAlone() {
+        return addresses.size() == 1;
+    }
+
+    private void sendOrWait(LeaderCall call) {
+        ServerAddress to = route;
+        if (closed) {
+            call.fail(RpcStatus.UNREACHABLE, "this client is closed");
+        } else if (to != null) {
+            send(call, to);
+        } else {
+            waiting.add(call);
+        }
+    }
+
+    private void onNotLeader(LeaderCall call, ServerAddress at) {
+        onLost(at);
+        if (at.equals(route)) {
+            route = null; // The single server's next answer lets the calls go on.
+        }
+        sendOrWait(call);
+    }
+
+    /** The connection stays: a leader may say NOT_LEADER for a moment, and then go on. */
+    private void onLost(ServerAddress server) {
+        if (server.equals(choice.leader())) {
+            choice.onLost(server);
+            onLeaderGone();
+        }
+    }
+
+    private void onLeaderGone() {
+        route = isAlone() ? configured : null;
+        addresses.values().forEach(ServerAddress::forgetAnswer);
+        scheduleTick(0);
+    }
+
+    private void scheduleTick(long delayNs) {
+        if (tick != null) {
+            tick.cancel(false);
+        }
+        if (!closed) {
+            tick = loop.schedule(this::onTick, delayNs, TimeUnit.NANOSECONDS);
+        }
+    }
+
+    private void onTick() {
+        if (closed) {
+            return;
+        }
+        ServerAddress leader = choice.leader();
+        if (leader != null && leader.isBroken()) {
+            onLost(leader);
+        } else if (leader == null || leader.isSilentFor(SILENCE_NS)) {
+            long pauseNs = System.nanoTime() - foundNs < QUICK_NS ? SEARCH_NS : WATCH_NS;
+            scheduleTick(pauseNs);
+            List.copyOf(addresses.values()).forEach(each -> each.ask(pauseNs / 2, this::onAnswer));
+            endHopelessCalls();
+        } else {
+            foundNs = System.nanoTime();
+            scheduleTick(WATCH_NS);
+            watch(leader);
+        }
+    }
+
+    private void watch(ServerAddress leader) {
+        // A server with a local log closes its connections before it gets a peer.
+        if (!view.getGroup().isEmpty()) {
+            leader.ask(POLL_NS, this::onAnswer);
+        }
+        for (ServerAddress each : addresses.values()) {
+            if (!each.equals(leader) && each.sinceAskedNs() > IDLE_NS) {
+                each.abort("the connection is not needed");
+            }
+        }
+    }
+
+    private void onAnswer(ServerAddress from, @Nullable FindLeaderReply answer) {
+        if (closed || !from.equals(addresses.get(from.toString()))) {
+            return;
+        }
+        ServerAddress before = choice.leader();
+        if (answer != null && choice.onAnswer(from, answer.getGroup(), answer.getIncarnation())) {
+            follow(from, answer);
+        } else if (choice.leader() != null) {
+            // The silent leader may be gone, and its successor may be a new member.
+            addAddresses(answer == null ? List.of() : answer.getMembersList());
+        } else if (before != null) {
+            onLeaderGone();
+        } else {
+            onAnswerWithoutLeader(answer);
+        }
+    }
+
+    private void onAnswerWithoutLeader(@Nullable FindLeaderReply answer) {
+        if (answer != null && answer.getMembersCount() > 0) {
+            view = answer;
+            if (!answer.getGroup().isEmpty()) {
+                members = StoredMembers.addresses(answer.getMembersList());
+                addAddresses(members).forEach(each -> each.ask(0, this::onAnswer));
+            }
+        }
+        boolean starts = answer != null && answer.getIncarnation() == 0;
+        // The calls to a single server that is down fail by themselves.
+        route = isAlone() && !starts ? configured : null;
+        sendWaiting();
+    }
+
+    private void follow(ServerAddress leader, FindLeaderReply answer) {
+        FindLeaderReply before = led;
+        led = answer;
+        view = answer;
+        boolean isNew =
+                before != null
+                        && (before.getIncarnation() != answer.getIncarnation()
+                                || !before.getGroup().equals(answer.getGroup()));
+        if (!leader.equals(used)) {
+            used.abort("another metadata server leads");
+            LOG.info("The metadata server {} at {} leads", answer.getLeader(), leader);
+        }
+        used = leader;
+        // A single server's own address is of no use to a process that reaches it otherwise.
+        boolean single = answer.getGroup().isEmpty() && leader.equals(configured);
+        members = single ? List.of() : StoredMembers.addresses(answer.getMembersList());
+        stored.keep(members);
+        dropOtherAddresses();
+        addAddresses(members);
+        route = leader;
+        if (isNew) {
+            onNewLeader.run();
+        }
+        sendWaiting();
+    }
+
+    private void dropOtherAddresses() {
+        List<String> named = members.stream().map(LeaderFinder::addressOf).toList();
+        for (ServerAddress each : List.copyOf(addresses.values())) {
+            if (!each.equals(configured)
+                    && !each.equals(used)
+                    && !named.contains(each.toString())) {
+                addresses.remove(each.toString());
+                each.main.close();
+                each.side.close();
+            }
+        }
+    }
+
+    /** Returns the addresses that are new. */
+    private List<ServerAddress> addAddresses(List<MetadataMember> named) {
+        List<ServerAddress> added = new ArrayList<>();
+        for (MetadataMember each : StoredMembers.addresses(named)) {
+            if (!addresses.containsKey(addressOf(each)) && addresses.size() < ADDRESSES_MAX) {
+                added.add(
+                        new ServerAddress(
+                                transport, loop, each.getHost(), each.getPort(), incoming));
+                addresses.put(addressOf(each), added.getLast());
+            }
+        }
+        return added;
+    }
+
+    private static String addressOf(MetadataMember member) {
+        return Endpoints.of(member.getHost(), member.getPort());
+    }
+
+    private void sendWaiting() {
+        ServerAddress to = route;
+        while (to != null && !waiting.isEmpty()) {
+            send(waiting.remove(), to);
+        }
+    }
+
+    private void endHopelessCalls() {
+        if (waiting.isEmpty()) {
+            return;
+        }
+        var roll = new MemberRoll();
+        for (MetadataMember each : members) {
+            ServerAddress at = addresses.get(addressOf(each));
+            boolean answers =
+                    addresses.values().stream().anyMatch(any -> any.answersAs(each.getName()));
+            roll.add(each.getName(), addressOf(each), answers, at == null ? null : at.failure());
+        }
+        for (LeaderCall call : List.copyOf(waiting)) {
+            boolean late = call.waitedNs() >= MAJORITY_NS;
+            RpcException refusal = roll.refusal();
+            if (refusal != null && configured.failure() != null) {
+                call.completeExceptionally(refusal);
+            } else if ((late || call.isOverdue()) && roll.lacksMajority() && !mayStillAnswer()) {
+                call.completeExceptionally(new RpcException(RpcStatus.NOT_LEADER, roll.toString()));
+            } else if (call.isOverdue()) {
+                call.completeExceptionally(new RpcException(RpcStatus.DEADLINE, roll.toString()));
+            }
+        }
+        waiting.removeIf(LeaderCall::isDone);
+    }
+
+    /** The stored list may be stale, so the configured address always gets its chance. */
+    private boolean mayStillAnswer() {
+        return configured.isUntried()
+                && members.stream()
+                        .noneMatch(each -> addressOf(each).equals(configured.toString()));
+    }
+
+    private void closeOnLoop() {
+        closed = true;
+        scheduleTick(0);
+        for (ServerAddress each : addresses.values()) {
+            each.main.close();
+            each.side.close();
+        }
+        while (!waiting.isEmpty()) {
+            waiting.remove().fail(RpcStatus.UNREACHABLE, "this client is closed");
+        }
+    }
+}

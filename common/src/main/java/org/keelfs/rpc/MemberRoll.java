@@ -1,0 +1,57 @@
+package org.keelfs.rpc;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Counts which metadata servers answer while none of them leads. Not thread-safe. */
+final class MemberRoll {
+    private final List<String> answering = new ArrayList<>();
+    private final List<String> silent = new ArrayList<>();
+    private final List<RpcException> refusals = new ArrayList<>();
+    private int failed;
+
+    /**
+     * @param failure of the last question; null after an answer, or while the first one is open
+     */
+    void add(String name, String address, boolean answers, @Nullable RpcException failure) {
+        (answers ? answering : silent).add(name + " (" + address + ")");
+        if (!answers && failure != null) {
+            failed++;
+            if (failure.status() == RpcStatus.REFUSED) {
+                refusals.add(failure);
+            }
+        }
+    }
+
+    /** Whether so many servers have failed that the others cannot elect a leader. */
+    boolean lacksMajority() {
+        return failed > 0 && 2 * failed >= size();
+    }
+
+    /** Not null when most servers refuse this process, for example for a revoked certificate. */
+    @Nullable RpcException refusal() {
+        return 2 * refusals.size() > size() ? refusals.getFirst() : null;
+    }
+
+    private int size() {
+        return answering.size() + silent.size();
+    }
+
+    /** One line for people. */
+    @Override
+    public String toString() {
+        var line =
+                new StringBuilder(
+                        lacksMajority()
+                                ? "no majority of the metadata servers answers"
+                                : "no metadata server leads");
+        if (!answering.isEmpty()) {
+            line.append("; answering: ").append(String.join(", ", answering));
+        }
+        if (!silent.isEmpty()) {
+            line.append("; not answering: ").append(String.join(", ", silent));
+        }
+        return line.toString();
+    }
+}

@@ -1,0 +1,101 @@
+package org.keelfs.rpc;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The {@link MemberList} of one process. A file that cannot be read or written is no error: the
+ * process still has its configured address. One thread at a time may call {@link #keep}.
+ */
+final class StoredMembers {
+    private static final Logger LOG = LoggerFactory.getLogger(StoredMembers.class);
+
+    /** A group has no more members. */
+    private static final int MEMBERS_MAX = 16;
+
+    private static final int PORT_MAX = 65_535;
+
+    /** Processes with one certificate write at the same moment, and disturb each other. */
+    private static final int ATTEMPTS = 3;
+
+    /** A command waits this long at its end for a write. */
+    private static final long FINISH_MS = 2_000;
+
+    private final Path file;
+    private final Executor blocking;
+    private List<MetadataMember> members;
+    private volatile CompletableFuture<?> written = CompletableFuture.completedFuture(null);
+
+    StoredMembers(Path file, Executor blocking) {
+        this.file = file;
+        this.blocking = blocking;
+        this.members = read();
+    }
+
+    /** The name, the host and the port of each member that has a possible address. */
+    static List<MetadataMember> addresses(List<MetadataMember> members) {
+        return members.stream()
+                .filter(each -> !each.getHost().isEmpty())
+                .filter(each -> each.getPort() > 0 && each.getPort() <= PORT_MAX)
+                .limit(MEMBERS_MAX)
+                .map(
+                        each ->
+                                MetadataMember.newBuilder()
+                                        .setName(each.getName())
+                                        .setHost(each.getHost())
+                                        .setPort(each.getPort())
+                                        .build())
+                .toList();
+    }
+
+    List<MetadataMember> members() {
+        return members;
+    }
+
+    /** Writes a changed list in the background. */
+    void keep(List<MetadataMember> next) {
+        if (!next.equals(members)) {
+            members = next;
+            written = written.handleAsync((_, _) -> write(next), blocking);
+        }
+    }
+
+    void awaitWritten() {
+        var _ =
+                written.handle((_, _) -> true)
+                        .completeOnTimeout(false, FINISH_MS, TimeUnit.MILLISECONDS)
+                        .join();
+    }
+
+    private List<MetadataMember> read() {
+        try {
+            return addresses(MemberList.read(file));
+        } catch (IOException e) {
+            LOG.warn("The list of metadata servers cannot be read: {}", e.toString());
+            return List.of();
+        }
+    }
+
+    /** Returns whether the file has this list now. */
+    private boolean write(List<MetadataMember> next) {
+        for (int attempt = 1; !read().equals(next); attempt++) {
+            try {
+                MemberList.write(file, next);
+                break;
+            } catch (IOException e) {
+                if (attempt == ATTEMPTS) {
+                    LOG.warn("The list of metadata servers cannot be stored: {}", e.toString());
+                    return false;
+                }
+            }
+        }
+        return true;
+    }
+}
