@@ -21,7 +21,7 @@ final class ConfigCommand {
             description = {
                 "Prints all settings of a process with their defaults, as a configuration file.",
                 "Times have a unit ms, s, m, h or d, and sizes B, K, M, G or T.",
-                "The environment overrides the file: KEELFS_LEASE_TERM=10s sets lease-term."
+                "The environment overrides the file: KEELFS_LEASE_TERM=30s sets lease-term."
             })
     static final class Describe implements Callable<Integer> {
         @Parameters(

@@ -21,10 +21,13 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.Awaitility;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.config.TlsFiles;
 import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
+import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.model.SessionId;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
@@ -80,6 +83,10 @@ final class TestServer implements AutoCloseable {
     }
 
     private void start(int port) throws IOException {
+        server = new RunningServer(config(port), fatal::set);
+    }
+
+    private MetadataConfig config(int port) throws IOException {
         Path pki = directory.resolve("pki");
         var given = new java.util.TreeMap<String, String>(SETTINGS);
         given.putAll(changed);
@@ -89,8 +96,36 @@ final class TestServer implements AutoCloseable {
         given.put("ca", pki.resolve("ca.crt").toString());
         given.put("cert", pki.resolve("metadata1.crt").toString());
         given.put("key", pki.resolve("metadata1.key").toString());
-        MetadataConfig config = ConfigFile.conclude(MetadataConfig.class, given, Map.of(), "test");
-        server = new RunningServer(config, fatal::set);
+        return ConfigFile.conclude(MetadataConfig.class, given, Map.of(), "test");
+    }
+
+    /** Restarts the services on a log whose syncs the test can hold back. */
+    HeldLog restartWithHeldLog() throws IOException {
+        stop();
+        MetadataConfig config = config(server.address().getPort());
+        var parts = new OpenParts();
+        opened.add(parts);
+        var held =
+                new HeldLog(
+                        parts.add(
+                                LocalLog.open(
+                                        StartNote.database(config),
+                                        config.storeBudget(),
+                                        Thread.ofPlatform().factory(),
+                                        fatal::set)));
+        TlsIdentity identity =
+                TlsFiles.load(config.ca(), config.cert(), config.key(), Role.METADATA);
+        var transport = parts.add(new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1)));
+        var process =
+                new ServerParts(
+                        config,
+                        () -> identity,
+                        transport,
+                        new ServerDisk(config.dataDir(), 0),
+                        fatal::set);
+        var term = parts.add(new ServerTerm(process, held.log(), HeldLog.NO_GROUP));
+        parts.add(transport.listen(server.address(), RpcAuthority.METADATA_SERVER, term));
+        return held;
     }
 
     /** The same store under the same port. */

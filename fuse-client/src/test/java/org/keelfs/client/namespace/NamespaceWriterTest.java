@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -21,6 +23,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.cache.CachedDirectory;
@@ -213,6 +216,19 @@ class NamespaceWriterTest {
         assertNotNull(make("third"));
         writer.drain();
         assertEquals(2, server.applied().size(), "commands applied at the server");
+    }
+
+    @Test
+    void aSyncThatWaitsForLostCommandsFails() {
+        var arrives = delayNextSubmit();
+        assertNotNull(make("f"));
+        var syncing = new FutureTask<>(writer::sync, true);
+        Thread thread = Thread.ofPlatform().start(syncing);
+        await().until(() -> delay.get() == null && thread.getState() == Thread.State.TIMED_WAITING);
+        server.evict();
+        arrives.complete(true);
+        var failure = assertThrows(ExecutionException.class, syncing::get);
+        assertEquals(Errno.EIO, ((FsException) failure.getCause()).errno());
     }
 
     @Test

@@ -18,20 +18,22 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.keelfs.it.cluster.Shell;
 
 /**
  * Measures directories side by side: {@code DirectoryBench [--rounds=N] [--size-mib=N]
- * [--picture=FILE] [--pids=DIR] [--warm=LABEL,...] LABEL=DIR[,SAME]...}. Every workload runs on
- * each directory in turn, round after round, so that noise of the host affects all of them. SAME is
- * another mount of the directory's file system: this mount reads bytes that no cache has, and both
- * mounts share files ({@link SharedFiles}). Prints medians and their ratio to the first directory.
- * Higher is better; "wrong" stands for old bytes, lost lines or an error. With {@code --pids}, a
- * directory of pid files, it also prints the CPU time that these processes need for work in the
- * first directory. {@code --warm} names file systems in JVMs, which compile while they work. They
- * first repeat each workload for some seconds, and the first of these rounds is printed as "cold".
- * Needs fio and sqlite3.
+ * [--picture=FILE] [--pids=DIR] [--warm=LABEL,...] [--only=REGEX] LABEL=DIR[,SAME]...}. Every
+ * workload runs on each directory in turn, round after round, so that noise of the host affects all
+ * of them. SAME is another mount of the directory's file system: this mount reads bytes that no
+ * cache has, and both mounts share files ({@link SharedFiles}). Prints medians and their ratio to
+ * the first directory. Higher is better; "wrong" stands for old bytes, lost lines or an error. With
+ * {@code --pids}, a directory of pid files, it also prints the CPU time that these processes need
+ * for work in the first directory. {@code --warm} names file systems in JVMs, which compile while
+ * they work. They first repeat each workload for some seconds, and the first of these rounds is
+ * printed as "cold". {@code --only} selects workloads by a part of their names. Needs fio and
+ * sqlite3.
  */
 public final class DirectoryBench {
     private static final Duration FIO_TIMEOUT = Duration.ofMinutes(5);
@@ -78,6 +80,7 @@ public final class DirectoryBench {
         int sizeMib = 512;
         String picture = "";
         String pids = "";
+        Pattern only = Pattern.compile("");
         List<String> warmed = List.of();
         Map<String, Path> directories = new LinkedHashMap<>();
         Map<Path, Path> elsewhere = new HashMap<>();
@@ -86,7 +89,7 @@ public final class DirectoryBench {
             if (halves.length != 2) {
                 System.err.println(
                         "usage: DirectoryBench [--rounds=N] [--size-mib=N] [--picture=FILE]"
-                                + " [--pids=DIR] [--warm=LABEL,...] LABEL=DIR[,SAME]...");
+                                + " [--pids=DIR] [--warm=LABEL,...] [--only=REGEX] LABEL=DIR[,SAME]...");
                 System.exit(2);
             } else if (halves[0].equals("--rounds")) {
                 rounds = Integer.parseInt(halves[1]);
@@ -94,6 +97,8 @@ public final class DirectoryBench {
                 sizeMib = Integer.parseInt(halves[1]);
             } else if (halves[0].equals("--picture")) {
                 picture = halves[1];
+            } else if (halves[0].equals("--only")) {
+                only = Pattern.compile(halves[1]);
             } else if (halves[0].equals("--pids")) {
                 pids = halves[1];
             } else if (halves[0].equals("--warm")) {
@@ -116,7 +121,7 @@ public final class DirectoryBench {
                                                             directories.get(label)))
                                     .toList());
             var bench = new DirectoryBench(sizeMib, elsewhere);
-            bench.compare(directories, warmed, rounds, chart);
+            bench.compare(directories, warmed, rounds, only, chart);
             if (!pids.isEmpty()) {
                 bench.printCpuTimes(directories.values().iterator().next(), Path.of(pids));
             }
@@ -174,12 +179,19 @@ public final class DirectoryBench {
     }
 
     private void compare(
-            Map<String, Path> directories, List<String> warmed, int rounds, BarChart chart) {
+            Map<String, Path> directories,
+            List<String> warmed,
+            int rounds,
+            Pattern only,
+            BarChart chart) {
         StringBuilder head = new StringBuilder(String.format("%-36s %-6s", "workload", "unit"));
         directories.keySet().forEach(label -> head.append(String.format(" %18s", label)));
         warmed.forEach(label -> head.append(String.format(" %18s", label + ", cold")));
         System.out.println(head);
         for (Named named : workloads()) {
+            if (!only.matcher(named.name).find()) {
+                continue;
+            }
             Map<String, List<Double>> rates = new LinkedHashMap<>();
             var cold = new StringBuilder();
             for (String label : warmed) {

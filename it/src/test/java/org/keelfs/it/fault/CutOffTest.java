@@ -406,7 +406,7 @@ final class CutOffTest {
                 ' $B $LOCAL\s"""
                                 + MANY);
         awaitFile("ready");
-        String restarted = "The metadata server has restarted: sending again";
+        String restarted = "The metadata server has restarted or changed: reclaiming";
         int before = cluster.log("mount2").length();
         cluster.kill9("metadata1");
         Background up = cluster.upInBackground();

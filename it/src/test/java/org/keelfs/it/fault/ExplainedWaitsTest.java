@@ -46,6 +46,8 @@ final class ExplainedWaitsTest {
         cluster =
                 Cluster.builder()
                         .mounts(2)
+                        // A paused mount must keep its lease while the test looks.
+                        .termMs(30_000)
                         .setting("renew-ms", "500")
                         .start(directory.resolve("run"));
     }

@@ -135,7 +135,7 @@ final class MountFaultTest {
                 .orThrow();
     }
 
-    /** What was answered survives, also what was not synced: the mounts send it again. */
+    /** What was answered survives. The mounts send again what the server had not answered. */
     @Test
     void aMetadataServerThatIsKilledUnderLoadLosesNothingAnswered() {
         shell("mkdir $A/load; rm -f $LOCAL/stop; echo open > $A/open").orThrow();

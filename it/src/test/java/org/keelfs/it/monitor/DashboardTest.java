@@ -70,6 +70,8 @@ final class DashboardTest {
                 Cluster.builder()
                         .nodes(NODES)
                         .mounts(2)
+                        // A paused mount must keep its lease while the test looks.
+                        .termMs(30_000)
                         .setting("renew", "1s")
                         .setting("heartbeat", "500ms")
                         .setting("segment", "16M")
