@@ -182,19 +182,6 @@ public record SetAttributesCommand(
     }
 
     /**
-     * Whether the new end cuts a chunk. The mount then erases the rest of the chunk at the nodes,
-     * which cannot be undone.
-     */
-    public boolean cutsChunk(NamespaceTables tables) {
-        InodeRow row = tables.inode(inode);
-        return size != null
-                && row != null
-                && row.attributes().isRegular()
-                && size < row.attributes().size()
-                && size % Chunks.chunkBytes(tables, row) != 0;
-    }
-
-    /**
      * Removes the chunks behind the new end. Old bytes in the last chunk stay, below the trim
      * bound.
      */
