@@ -14,6 +14,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
@@ -43,17 +44,7 @@ public final class UpCommand implements Callable<Integer> {
             description = "Where everything is kept; default: ./run.")
     Path directory = Path.of("run");
 
-    @Option(
-            names = "--metadata",
-            paramLabel = "M",
-            description = "Metadata servers; default: 1, later as many as there are.")
-    @Nullable Integer metadataWanted;
-
-    @Option(
-            names = "--nodes",
-            paramLabel = "N",
-            description = "Storage nodes; default: 3, later what it was.")
-    @Nullable Integer nodesWanted;
+    @Mixin Counts wanted = new Counts();
 
     @Option(
             names = "--racks",
@@ -61,18 +52,6 @@ public final class UpCommand implements Callable<Integer> {
             defaultValue = "" + COUNT_MAX,
             description = "Racks that new nodes are spread over; default: each node has its own.")
     int racks;
-
-    @Option(
-            names = "--replicas",
-            paramLabel = "R",
-            description = "Replicas of each chunk; default: 3, at most N.")
-    @Nullable Integer replicasWanted;
-
-    @Option(
-            names = "--mounts",
-            paramLabel = "K",
-            description = "Mounts; default: 1, later what it was.")
-    @Nullable Integer mountsWanted;
 
     @Option(
             names = "--base-port",
@@ -83,6 +62,33 @@ public final class UpCommand implements Callable<Integer> {
 
     @Option(names = "--foreground", description = "Stay, and stop everything on Ctrl-C.")
     boolean foreground;
+
+    /** Null: the option is not given. */
+    static final class Counts {
+        @Option(
+                names = "--metadata",
+                paramLabel = "M",
+                description = "Metadata servers; default: 1, later as many as there are.")
+        @Nullable Integer metadata;
+
+        @Option(
+                names = "--nodes",
+                paramLabel = "N",
+                description = "Storage nodes; default: 3, later what it was.")
+        @Nullable Integer nodes;
+
+        @Option(
+                names = "--replicas",
+                paramLabel = "R",
+                description = "Replicas of each chunk; default: 3, at most N.")
+        @Nullable Integer replicas;
+
+        @Option(
+                names = "--mounts",
+                paramLabel = "K",
+                description = "Mounts; default: 1, later what it was.")
+        @Nullable Integer mounts;
+    }
 
     @Override
     public Integer call() throws Exception {
@@ -117,7 +123,7 @@ public final class UpCommand implements Callable<Integer> {
     private List<String> start(LocalCluster cluster) throws Exception {
         LocalCluster.Size size = size(cluster);
         List<String> servers =
-                new LocalServers(cluster).grownTo(metadataWanted == null ? 0 : metadataWanted);
+                new LocalServers(cluster).grownTo(Objects.requireNonNullElse(wanted.metadata, 0));
         cluster.requireNoFilesOfOthers();
         cluster.makeDirectories();
         cluster.remember(size);
@@ -147,14 +153,14 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private void checkNumbers() {
-        check("--metadata", metadataWanted, 1, METADATA_MAX);
-        check("--nodes", nodesWanted, 1, COUNT_MAX);
+        check("--metadata", wanted.metadata, 1, METADATA_MAX);
+        check("--nodes", wanted.nodes, 1, COUNT_MAX);
         check("--racks", racks, 1, COUNT_MAX);
-        check("--replicas", replicasWanted, 1, 7);
-        check("--mounts", mountsWanted, 1, COUNT_MAX);
+        check("--replicas", wanted.replicas, 1, 7);
+        check("--mounts", wanted.mounts, 1, COUNT_MAX);
         check("--base-port", basePort == 0 ? null : basePort, 1_024, 65_000);
-        if (nodesWanted != null && replicasWanted != null && replicasWanted > nodesWanted) {
-            throw tooFewNodes(replicasWanted, nodesWanted);
+        if (wanted.nodes != null && wanted.replicas != null && wanted.replicas > wanted.nodes) {
+            throw tooFewNodes(wanted.replicas, wanted.nodes);
         }
     }
 
@@ -175,15 +181,15 @@ public final class UpCommand implements Callable<Integer> {
     /** Options of an earlier `up` stay in effect. The number of nodes never falls. */
     private LocalCluster.Size size(LocalCluster cluster) throws IOException {
         int earlierNodes = cluster.earlier("nodes");
-        int nodes = nodesWanted != null ? nodesWanted : earlierNodes > 0 ? earlierNodes : 3;
+        int nodes = wanted.nodes != null ? wanted.nodes : earlierNodes > 0 ? earlierNodes : 3;
         if (nodes < earlierNodes) {
             System.err.printf("up: keeps all %d nodes, they hold data%n", earlierNodes);
             nodes = earlierNodes;
         }
         int replicas = cluster.earlier("replicas");
         if (replicas == 0) {
-            replicas = replicasWanted != null ? replicasWanted : Math.min(nodes, 3);
-        } else if (replicasWanted != null && replicasWanted != replicas) {
+            replicas = wanted.replicas != null ? wanted.replicas : Math.min(nodes, 3);
+        } else if (wanted.replicas != null && wanted.replicas != replicas) {
             throw new CliException(
                     ExitCode.USAGE,
                     "the volume in %s was made with --replicas %d"
@@ -192,7 +198,7 @@ public final class UpCommand implements Callable<Integer> {
         if (replicas > nodes) {
             throw tooFewNodes(replicas, nodes);
         }
-        int mounts = mountsWanted != null ? mountsWanted : Math.max(1, cluster.earlier("mounts"));
+        int mounts = wanted.mounts != null ? wanted.mounts : Math.max(1, cluster.earlier("mounts"));
         return new LocalCluster.Size(nodes, replicas, mounts);
     }
 

@@ -26,7 +26,8 @@ import picocli.CommandLine.TypeConversionException;
                     + " directory. Programs on both mounts change and compare the same files, and fio,"
                     + " git, sqlite and a log check themselves. Meanwhile the faults below happen in"
                     + " random order. Each chunk keeps a majority of its replicas. At the end keelfs"
-                    + " fsck finds nothing, and all files are checked through a fresh mount.",
+                    + " fsck finds nothing, all metadata servers have equal tables,"
+                    + " and all files are checked through a fresh mount.",
             "",
             "Ends with 0 only if nothing was lost and no call failed. Leaves nothing behind, also"
                     + " after Ctrl-C.",
@@ -50,6 +51,13 @@ public final class Chaos implements Callable<Integer> {
             description =
                     "chooses the faults and their order; default: a random one, which is printed")
     int seed = new SecureRandom().nextInt(NUMBER_LIMIT);
+
+    @Option(
+            names = "--metadata",
+            paramLabel = "M",
+            converter = ServerCount.class,
+            description = "metadata servers: 1, 3 or 5; default 1. Several need root")
+    int metadata = 1;
 
     @Option(
             names = "--faults",
@@ -89,6 +97,14 @@ public final class Chaos implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        for (ChaosFault fault : named) {
+            if (!faults().contains(fault)) {
+                System.err.printf(
+                        "chaos: the fault '%s' needs --metadata 3 (see scripts/chaos --help)%n",
+                        fault.label());
+                return CommandLine.ExitCode.USAGE;
+            }
+        }
         System.out.println(commandLine());
         try {
             return new ChaosRun(this).run() ? 0 : 1;
@@ -98,10 +114,18 @@ public final class Chaos implements Callable<Integer> {
         }
     }
 
+    /** All faults that are possible with this number of metadata servers. */
+    List<ChaosFault> faults() {
+        return Stream.of(ChaosFault.values())
+                .filter(fault -> metadata > 1 || !fault.needsFailover())
+                .toList();
+    }
+
     /** The command that repeats the faults of this run. */
     String commandLine() {
         String faults = named.stream().map(ChaosFault::label).collect(Collectors.joining(","));
         return "scripts/chaos --minutes %d --seed %d".formatted(minutes, seed)
+                + (metadata == 1 ? "" : " --metadata " + metadata)
                 + (faults.isEmpty() ? "" : " --faults " + faults);
     }
 
@@ -110,6 +134,16 @@ public final class Chaos implements Callable<Integer> {
         public Integer convert(String text) {
             if (!text.matches("[0-9]{1,5}")) {
                 throw new TypeConversionException("'" + text + "' is no number of up to 5 digits");
+            }
+            return Integer.valueOf(text);
+        }
+    }
+
+    static final class ServerCount implements ITypeConverter<Integer> {
+        @Override
+        public Integer convert(String text) {
+            if (!text.matches("[135]")) {
+                throw new TypeConversionException("'" + text + "' is not 1, 3 or 5");
             }
             return Integer.valueOf(text);
         }

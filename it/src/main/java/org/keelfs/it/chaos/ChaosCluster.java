@@ -10,12 +10,14 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.awaitility.core.ConditionTimeoutException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.MetadataServers;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.report.ClusterReport;
 
@@ -49,14 +51,17 @@ final class ChaosCluster {
     /** Number of nodes that the metadata server should report as up. */
     private int expectedUp = NODES.size();
 
+    private int failovers;
+
     ChaosCluster(Cluster cluster, ChaosWorkers workers) {
         this.cluster = cluster;
         this.workers = workers;
     }
 
     /** Nodes count as silent after 0.9 s, and as lost after 3 s. */
-    static Cluster.Builder builder() {
-        return Cluster.builder()
+    static Cluster.Builder builder(int servers) {
+        Cluster.Builder builder = Cluster.builder().metadata(servers);
+        return (servers > 1 ? builder.separateServers() : builder)
                 .nodes(NODES.size())
                 .racks(RACKS)
                 .mounts(MOUNTS)
@@ -111,10 +116,50 @@ final class ChaosCluster {
         awaitNodes();
     }
 
-    /** Kills the metadata server and starts it, and does not wait for it. */
+    /** Kills the leading metadata server and starts it, and waits until all members are back. */
     void restartMetadataServer() {
-        cluster.kill9(running("metadata1"));
-        cluster.startServer("metadata1");
+        String leader = leader();
+        cluster.kill9(leader);
+        cluster.servers().start(leader);
+    }
+
+    void killLeader(Duration absence) {
+        failOver("killed", cluster::kill9, absence, cluster.servers()::start);
+    }
+
+    void pauseLeader(Duration absence) {
+        failOver("paused", cluster::pause, absence, cluster::resume);
+    }
+
+    void cutOffLeader(Duration absence) {
+        MetadataServers servers = cluster.servers();
+        failOver(
+                "cut off",
+                name -> servers.setCutOff(name, true),
+                absence,
+                name -> servers.setCutOff(name, false));
+    }
+
+    private void failOver(
+            String how, Consumer<String> fail, Duration absence, Consumer<String> repair) {
+        String old = leader();
+        note("the leader %s is %s".formatted(old, how));
+        fail.accept(old);
+        note(cluster.servers().leaderAfter(old) + " leads");
+        failovers++;
+        runFor(absence);
+        repair.accept(old);
+        cluster.servers().awaitCaughtUp();
+    }
+
+    /** The number of times that another server has taken over from a failed leader. */
+    int failovers() {
+        return failovers;
+    }
+
+    private String leader() {
+        cluster.parts().stream().filter(part -> part.startsWith("metadata")).forEach(this::running);
+        return cluster.servers().leader();
     }
 
     void pause(String part, Duration time) {

@@ -110,6 +110,27 @@ enum ChaosFault {
             cluster.awaitHealed();
             cluster.start(List.of(choice.node()));
         }
+    },
+
+    FAILOVER("the leading metadata server is killed, and starts after the failover") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.killLeader(absence(choice));
+        }
+    },
+
+    FREEZE("the leading metadata server is paused until after the failover") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.pauseLeader(absence(choice));
+        }
+    },
+
+    ISOLATE("the leading metadata server is cut off until after the failover") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.cutOffLeader(absence(choice));
+        }
     };
 
     /**
@@ -135,6 +156,16 @@ enum ChaosFault {
     /** The line for {@code --help}. */
     String help() {
         return help;
+    }
+
+    /** Whether the fault needs several metadata servers. */
+    boolean needsFailover() {
+        return this == FAILOVER || this == FREEZE || this == ISOLATE;
+    }
+
+    /** How long the old leader stays away after the failover. */
+    private static Duration absence(Choice choice) {
+        return Duration.ofSeconds(choice.random().nextInt(12));
     }
 
     /** Causes the fault and ends it. The caller then waits until the cluster is healed. */

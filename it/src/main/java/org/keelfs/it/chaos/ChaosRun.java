@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
+import org.keelfs.base.Plural;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
@@ -55,7 +56,9 @@ final class ChaosRun {
     /** Returns whether nothing was lost and no call failed. */
     boolean run() {
         Cluster cluster =
-                ChaosCluster.builder().beforeExit(this::onSignal).prepare(directory.resolve("run"));
+                ChaosCluster.builder(options.metadata)
+                        .beforeExit(this::onSignal)
+                        .prepare(directory.resolve("run"));
         var steps = new ChaosCluster(cluster, workers);
         var failures = new ArrayList<String>();
         String summary = "";
@@ -63,7 +66,7 @@ final class ChaosRun {
             startWorkloads(cluster);
             int faults = injectFaults(steps);
             check(cluster, steps);
-            summary = summary(faults);
+            summary = summary(faults, steps.failovers());
         } catch (IOException | InterruptedException | RuntimeException | Error e) {
             failures.add(steps.timed("FAILED: " + describe(e)));
         }
@@ -97,9 +100,7 @@ final class ChaosRun {
     /** Each fault comes once in a round, in another order each time. Returns their number. */
     private int injectFaults(ChaosCluster steps) throws IOException {
         var random = new Random(options.seed);
-        var round =
-                new ArrayList<>(
-                        options.named.isEmpty() ? List.of(ChaosFault.values()) : options.named);
+        var round = new ArrayList<>(options.named.isEmpty() ? options.faults() : options.named);
         var nodes = new ArrayList<>(ChaosCluster.NODES);
         long endNs = System.nanoTime() + Duration.ofMinutes(options.minutes).toNanos();
         int count = 0;
@@ -127,6 +128,9 @@ final class ChaosRun {
         for (ChaosWorkload workload : workloads) {
             var worker = new ChaosWorker(cluster, workload, fresh, options.seed);
             workload.check(worker, workers.rounds(workload));
+        }
+        if (options.metadata > 1) {
+            cluster.servers().assertEqualTables();
         }
         checkLogs(cluster.directory().resolve("log"));
     }
@@ -156,7 +160,7 @@ final class ChaosRun {
         }
     }
 
-    private String summary(int faults) throws IOException {
+    private String summary(int faults, int failovers) throws IOException {
         var text = new StringBuilder();
         text.append(
                 String.format(
@@ -170,6 +174,11 @@ final class ChaosRun {
                 int rounds = workers.rounds(workload).stream().mapToInt(Integer::intValue).sum();
                 text.append("%s has checked itself %d times.\n".formatted(workload.name(), rounds));
             }
+        }
+        if (options.metadata > 1) {
+            text.append(
+                    "All metadata servers have equal tables after %s.\n"
+                            .formatted(Plural.of(failovers, "failover")));
         }
         return text.toString();
     }

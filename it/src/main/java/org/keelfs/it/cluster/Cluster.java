@@ -84,7 +84,14 @@ public final class Cluster implements AutoCloseable {
                         "--racks", Integer.toString(builder.racks),
                         "--replicas", Integer.toString(builder.replicas),
                         "--mounts", Integer.toString(builder.mounts));
-        this.servers = new MetadataServers(this, builder.metadata);
+        this.servers =
+                new MetadataServers(
+                        this,
+                        builder.metadata,
+                        builder.separate
+                                ? new ServerHosts(
+                                        this, builder.metadata, builder.nodes, builder.racks)
+                                : null);
         this.environment = new TreeMap<>(builder.settings);
         environment.put("KEELFS_CLASSPATH", classPath());
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
@@ -114,6 +121,7 @@ public final class Cluster implements AutoCloseable {
         private int replicas = 3;
         private int mounts = 1;
         private boolean optimized;
+        private boolean separate;
         private Runnable beforeExit = () -> {};
         private final Map<String, String> settings = new TreeMap<>();
 
@@ -122,6 +130,12 @@ public final class Cluster implements AutoCloseable {
         /** Number of metadata servers at the first start. */
         public Builder metadata(int count) {
             metadata = count;
+            return this;
+        }
+
+        /** Each metadata server gets a network namespace, so it can be cut off. Needs root. */
+        public Builder separateServers() {
+            separate = true;
             return this;
         }
 
@@ -289,7 +303,9 @@ public final class Cluster implements AutoCloseable {
     /** Starts one storage node or metadata server that has run before, and does not wait for it. */
     public void startServer(String part) {
         String kind = part.startsWith("node") ? "storage-node" : "metadata-server";
-        startDetached(part, List.of(root.resolve("scripts/keelfs").toString(), kind));
+        var command = new ArrayList<>(servers.enter(part));
+        command.addAll(List.of(root.resolve("scripts/keelfs").toString(), kind));
+        startDetached(part, command);
     }
 
     private void startDetached(String part, List<String> program) {

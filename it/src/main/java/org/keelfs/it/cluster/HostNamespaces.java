@@ -18,6 +18,9 @@ public final class HostNamespaces implements AutoCloseable {
     private static final String PREFIX = "keelfs-room-";
     private static final Path ROOT = Path.of("/");
 
+    /** The last part of the address that the processes outside of the namespaces have. */
+    private static final int OUTSIDE = 254;
+
     private final int number;
     private final int count;
     private final Thread atExit = new Thread(this::takeAway, "host-room-at-exit");
@@ -72,6 +75,32 @@ public final class HostNamespaces implements AutoCloseable {
                 "sh");
     }
 
+    /** The address of a host, from 1. */
+    String addressOf(int host) {
+        return "198.19." + number + "." + host;
+    }
+
+    /** Connects the processes outside of the namespaces to the switch. Returns their address. */
+    String connectOutside() {
+        run("""
+                        ip link add $link type veth peer name outside netns $room
+                        ip -n $room link set dev outside master switch up
+                        ip addr add $address/24 dev $link
+                        ip link set dev $link up
+                        """
+                        .replace("$link", PREFIX + number)
+                        .replace("$room", PREFIX + number)
+                        .replace("$address", addressOf(OUTSIDE)))
+                .orThrow();
+        return addressOf(OUTSIDE);
+    }
+
+    /** While a host is cut off, the switch silently drops all its packets. */
+    void setCutOff(int host, boolean cutOff) {
+        String state = cutOff ? "nomaster" : "master switch";
+        run("ip -n %s%d link set dev port%d %s".formatted(PREFIX, number, host, state)).orThrow();
+    }
+
     private static Shell.Result run(String script) {
         return Shell.bash(ROOT, Map.of(), script, TIMEOUT);
     }
@@ -80,11 +109,17 @@ public final class HostNamespaces implements AutoCloseable {
     @Override
     public void close() {
         takeAway();
-        Runtime.getRuntime().removeShutdownHook(atExit);
+        try {
+            Runtime.getRuntime().removeShutdownHook(atExit);
+        } catch (IllegalStateException _) {
+            // The JVM is ending, and the hook runs already.
+        }
     }
 
     private void takeAway() {
         boolean interrupted = Thread.interrupted();
+        // The kernel removes the links of a namespace late, and the next run may take this name.
+        run("ip link del " + PREFIX + number + " || true");
         run(
                 "for ((i = 1; i <= %d; i++)); do ip netns del keelfs-room-%d-$i || true; done; ip netns del keelfs-room-%d || true"
                         .formatted(count, number, number));

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
@@ -50,21 +51,39 @@ public final class MetadataServers {
 
     private final Cluster cluster;
     private final int count;
+
+    /** Null: all servers run in the network of this process. */
+    private final @Nullable ServerHosts hosts;
+
     private @Nullable RpcTransport transport;
 
     /** A server that takes calls. */
     private record Leader(String name, FindLeaderReply view) {}
 
-    MetadataServers(Cluster cluster, int count) {
+    MetadataServers(Cluster cluster, int count, @Nullable ServerHosts hosts) {
         this.cluster = cluster;
+        this.hosts = hosts;
         this.count = count;
     }
 
     /** Returns the options of {@code up} for the servers. Later starts keep the members. */
     List<String> beforeUp() {
+        if (hosts != null) {
+            hosts.startMissing();
+        }
         return count == 1 || Files.exists(cluster.config("metadata" + count))
                 ? List.of()
                 : List.of("--metadata", Integer.toString(count));
+    }
+
+    /** First words of the command that starts a part. */
+    List<String> enter(String part) {
+        return hosts == null ? List.of() : hosts.enter(part);
+    }
+
+    /** Drops all packets from and to a server, or ends that. Needs {@code separateServers}. */
+    public void setCutOff(String name, boolean cutOff) {
+        Objects.requireNonNull(hosts, "the servers share one network").setCutOff(name, cutOff);
     }
 
     /** Waits until a server takes calls, and returns its name. */
@@ -111,6 +130,11 @@ public final class MetadataServers {
                                                                 .allMatch(
                                                                         MetadataServers
                                                                                 ::hasCaughtUp)));
+    }
+
+    /** The status, from the leader. */
+    public StatusReply status() {
+        return await("the status", () -> findLeader().flatMap(leader -> status(leader.name())));
     }
 
     private static boolean hasCaughtUp(MemberStatus member) {
@@ -209,6 +233,9 @@ public final class MetadataServers {
     void close() {
         if (transport != null) {
             transport.close();
+        }
+        if (hosts != null) {
+            hosts.close();
         }
     }
 }

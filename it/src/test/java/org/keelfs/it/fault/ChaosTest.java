@@ -86,6 +86,16 @@ final class ChaosTest {
         assertNothingIsLeft();
     }
 
+    @Test
+    void nothingIsLostWhileLeadersFail() throws IOException {
+        String said =
+                chaos("--minutes 0 --metadata 3 --faults failover,freeze,isolate,server".split(" "))
+                        .orThrow();
+        assertTrue(said.contains("Nothing is lost after 4 faults"), said);
+        assertTrue(said.contains("have equal tables after 3 failovers"), said);
+        assertNothingIsLeft();
+    }
+
     /**
      * Another program writes to the files: that looks like a loss. It does so again and again,
      * because the run may replace a file before it compares it.
@@ -135,7 +145,14 @@ final class ChaosTest {
     void helpNamesTheFaultsAndAWrongArgumentGetsOneLine() throws IOException {
         String help = chaos("--help").orThrow();
         assertTrue(help.contains("--seed S") && help.contains("\n  wipe "), help);
-        for (String wrong : List.of("--minutes -1", "--seed", "--faults kill,flood", "now")) {
+        for (String wrong :
+                List.of(
+                        "--minutes -1",
+                        "--seed",
+                        "--faults kill,flood",
+                        "--metadata 2",
+                        "--faults freeze",
+                        "now")) {
             Shell.Result result = chaos(wrong.split(" "));
             assertEquals(2, result.exitCode(), result::toString);
             assertTrue(result.errors().matches("chaos: .*--help\\)\n"), result::toString);

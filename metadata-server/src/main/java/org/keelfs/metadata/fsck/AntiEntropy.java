@@ -74,6 +74,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
 
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
+            LOG.info("Comparing all replicas of {}", nodes);
             check.run(this::concerns, this::heal);
             report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
         }

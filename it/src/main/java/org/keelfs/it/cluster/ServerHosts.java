@@ -1,0 +1,115 @@
+package org.keelfs.it.cluster;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.rpc.MemberList;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+
+/**
+ * A network namespace for each metadata server of a {@link Cluster}. Storage nodes and mounts stay
+ * outside. {@code up} cannot start a server in a namespace, so this class starts the servers before
+ * {@code up} runs. Used by one thread at a time.
+ */
+final class ServerHosts {
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(90);
+    private static final int PORT = ConfigFiles.METADATA_PORT;
+
+    private final Cluster cluster;
+    private final List<String> names;
+    private final int nodes;
+    private final int racks;
+
+    /** Null before the first start. */
+    private @Nullable HostNamespaces network;
+
+    ServerHosts(Cluster cluster, int servers, int nodes, int racks) {
+        this.cluster = cluster;
+        this.names = IntStream.rangeClosed(1, servers).mapToObj(i -> "metadata" + i).toList();
+        this.nodes = nodes;
+        this.racks = racks;
+    }
+
+    /** Starts the servers that do not run, and waits until {@code up} can see their processes. */
+    void startMissing() {
+        if (network == null) {
+            try {
+                network = HostNamespaces.make(names.size());
+                configure(network);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        }
+        names.stream().filter(name -> cluster.pid(name).isEmpty()).forEach(cluster::startServer);
+        for (String name : names) {
+            Cluster.await(START_TIMEOUT, name + " to run", () -> cluster.pid(name).isPresent());
+        }
+    }
+
+    private void configure(HostNamespaces hosts) throws IOException {
+        var files = new ConfigFiles(InstallPaths.of(cluster.directory()));
+        files.prepare();
+        Files.createDirectories(cluster.directory().resolve("pid"));
+        Path pki = files.paths().pki();
+        var authority = CertificateAuthority.create(pki);
+        var first =
+                MetadataMember.newBuilder()
+                        .setName(names.getFirst())
+                        .setHost(hosts.addressOf(1))
+                        .setPort(PORT)
+                        .build();
+        for (String name : names) {
+            var _ = authority.issue(name, Role.METADATA, List.of());
+            files.metadata(name, hosts.addressOf(host(name)), PORT, "raft-port: " + (PORT + 1));
+            if (!name.equals(first.getName())) {
+                MemberList.write(MemberList.fileBeside(pki.resolve(name + ".crt")), List.of(first));
+            }
+        }
+        // The servers call the nodes, and cannot reach the loopback address outside.
+        String outside = hosts.connectOutside();
+        for (int i = 1; i <= nodes; i++) {
+            String name = "node" + i;
+            files.write(
+                    name,
+                    "storage-node",
+                    "name: " + name,
+                    "host: " + outside,
+                    "port: " + (PORT + i),
+                    "metrics-port: -1",
+                    "rack: rack" + ((i - 1) % racks + 1),
+                    "hostname: host" + i,
+                    "data-dir: " + ConfigFiles.quoted(cluster.data(name)),
+                    new ConfigFiles.Metadata(first.getHost(), PORT).lines(),
+                    files.identity(name));
+        }
+    }
+
+    /** First words of the command that starts a part. */
+    List<String> enter(String part) {
+        return names.contains(part) ? Objects.requireNonNull(network).enter(host(part)) : List.of();
+    }
+
+    void setCutOff(String name, boolean cutOff) {
+        Objects.requireNonNull(network).setCutOff(host(name), cutOff);
+    }
+
+    private int host(String name) {
+        return names.indexOf(name) + 1;
+    }
+
+    void close() {
+        if (network != null) {
+            network.close();
+        }
+    }
+}
