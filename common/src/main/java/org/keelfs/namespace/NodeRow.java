@@ -5,7 +5,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.register.NonVoting;
 
 /**
- * A storage node as it last registered. Only its own registrations and its removal change the row.
+ * A storage node as it last registered.
  *
  * @param id never used twice
  * @param storeIdentity 16 random bytes made with its store; not to be changed
@@ -25,6 +25,7 @@ import org.keelfs.register.NonVoting;
  * @param replacement the node that gets these chunks, if possible; 0 for any
  * @param maintainedUntilMs while it is silent before this time, its chunks stay; milliseconds since
  *     1970
+ * @param comparison of its replicas with the others
  */
 public record NodeRow(
         NodeId id,
@@ -42,7 +43,19 @@ public record NodeRow(
         boolean draining,
         String hostname,
         int replacement,
-        long maintainedUntilMs) {
+        long maintainedUntilMs,
+        Comparison comparison) {
+    /**
+     * What the next leader has to know about the comparisons of a node's replicas.
+     *
+     * @param due whether the node may have missed writes
+     * @param lastMs begin of the last complete comparison, milliseconds since 1970; 0: none
+     */
+    public record Comparison(boolean due, long lastMs) {
+        /** Of a new store. */
+        public static final Comparison NONE = new Comparison(false, 0);
+    }
+
     /**
      * What the row said of a store when another copy of it registered. The store keeps its votes if
      * it comes back.
@@ -53,25 +66,29 @@ public record NodeRow(
 
     /** The node reported a longer log. */
     public NodeRow withLogEnd(long end) {
-        return with(gone, end, draining, replacement, maintainedUntilMs);
+        return with(gone, end, draining, replacement, maintainedUntilMs, comparison);
     }
 
     /** An administrator removed the node. */
     public NodeRow removed() {
-        return with(true, logEnd, false, 0, 0);
+        return with(true, logEnd, false, 0, 0, comparison);
     }
 
     /** The node serves as usual: no draining, no maintenance. */
     public NodeRow serving() {
-        return with(gone, logEnd, false, 0, 0);
+        return with(gone, logEnd, false, 0, 0, comparison);
     }
 
     public NodeRow drainedTo(int node) {
-        return with(gone, logEnd, true, node, 0);
+        return with(gone, logEnd, true, node, 0, comparison);
     }
 
     public NodeRow maintainedUntil(long timeMs) {
-        return with(gone, logEnd, false, 0, timeMs);
+        return with(gone, logEnd, false, 0, timeMs, comparison);
+    }
+
+    public NodeRow withComparison(Comparison next) {
+        return with(gone, logEnd, draining, replacement, maintainedUntilMs, next);
     }
 
     private NodeRow with(
@@ -79,7 +96,8 @@ public record NodeRow(
             long newLogEnd,
             boolean newDraining,
             int newReplacement,
-            long newMaintainedUntilMs) {
+            long newMaintainedUntilMs,
+            Comparison newComparison) {
         return new NodeRow(
                 id,
                 storeIdentity,
@@ -96,6 +114,7 @@ public record NodeRow(
                 newDraining,
                 hostname,
                 newReplacement,
-                newMaintainedUntilMs);
+                newMaintainedUntilMs,
+                newComparison);
     }
 }

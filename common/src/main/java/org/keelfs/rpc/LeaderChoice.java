@@ -1,9 +1,8 @@
 package org.keelfs.rpc;
 
-import org.jspecify.annotations.Nullable;
-
 import java.util.LinkedHashMap;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Decides which metadata server gets the calls of a process. Pure: no I/O and no clock. Not
@@ -59,7 +58,7 @@ public final class LeaderChoice<S> {
     }
 
     /** Whether a later leader of this group was chosen before. */
-    public boolean isSuperseded(String itsGroup, long itsIncarnation) {
+    private boolean isSuperseded(String itsGroup, long itsIncarnation) {
         return itsIncarnation < highest.getOrDefault(itsGroup, 0L);
     }
 

@@ -79,9 +79,6 @@ public final class LeaderFinder implements RpcClient {
     private volatile FindLeaderReply view = FindLeaderReply.getDefaultInstance();
     private volatile Runnable onNewLeader = () -> {};
 
-    /** The last answer of a leader. */
-    private @Nullable FindLeaderReply led;
-
     private List<MetadataMember> members;
     private long foundNs = System.nanoTime();
     private @Nullable Future<?> tick;
@@ -111,9 +108,8 @@ public final class LeaderFinder implements RpcClient {
         this.members = stored.members();
         addresses.put(configured.toString(), configured);
         addAddresses(members);
-        this.route = isAlone() ? configured : null;
         transport.closeAtEnd(this);
-        loop.execute(this::onTick);
+        loop.execute(this::start);
     }
 
     /** The same for a process that takes no calls of the leader. */
@@ -215,6 +211,12 @@ public final class LeaderFinder implements RpcClient {
 
     // ---- event loop ----
 
+    /** The question goes first, so that even the shortest command learns the members. */
+    private void start() {
+        onTick();
+        route = isAlone() ? configured : null;
+    }
+
     /** Whether the configured address is the only one. No call can then reach a wrong server. */
     private boolean isAlone() {
         return addresses.size() == 1;
@@ -298,8 +300,9 @@ public final class LeaderFinder implements RpcClient {
             return;
         }
         ServerAddress before = choice.leader();
+        long last = choice.incarnation();
         if (answer != null && choice.onAnswer(from, answer.getGroup(), answer.getIncarnation())) {
-            follow(from, answer);
+            follow(from, answer, last != 0 && last != choice.incarnation());
         } else if (choice.leader() != null) {
             // The silent leader may be gone, and its successor may be a new member.
             addAddresses(answer == null ? List.of() : answer.getMembersList());
@@ -324,14 +327,8 @@ public final class LeaderFinder implements RpcClient {
         sendWaiting();
     }
 
-    private void follow(ServerAddress leader, FindLeaderReply answer) {
-        FindLeaderReply before = led;
-        led = answer;
+    private void follow(ServerAddress leader, FindLeaderReply answer, boolean isNew) {
         view = answer;
-        boolean isNew =
-                before != null
-                        && (before.getIncarnation() != answer.getIncarnation()
-                                || !before.getGroup().equals(answer.getGroup()));
         if (!leader.equals(used)) {
             used.abort("another metadata server leads");
             LOG.info("The metadata server {} at {} leads", answer.getLeader(), leader);

@@ -347,6 +347,8 @@ final class RowMessages {
                 .setHostname(row.hostname())
                 .setReplacement(row.replacement())
                 .setMaintainedUntilMs(row.maintainedUntilMs())
+                .setComparisonDue(row.comparison().due())
+                .setComparedMs(row.comparison().lastMs())
                 .build()
                 .toByteArray();
     }
@@ -369,7 +371,8 @@ final class RowMessages {
                 in.getDraining(),
                 in.getHostname(),
                 in.getReplacement(),
-                in.getMaintainedUntilMs());
+                in.getMaintainedUntilMs(),
+                new NodeRow.Comparison(in.getComparisonDue(), in.getComparedMs()));
     }
 
     private static Rows.Node.Replaced message(NodeRow.Replaced store) {

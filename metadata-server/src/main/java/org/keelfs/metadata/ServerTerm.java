@@ -23,6 +23,7 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
+import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.fsck.ReplicaQuery;
@@ -41,6 +42,7 @@ import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
+import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -104,6 +106,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
 
     /** The executor of a term that has ended runs no task. */
     private static final long SCRAPE_SECONDS = 10;
+
+    /** A check ends at its next step. It must not read a log that is being closed. */
+    private static final long FSCK_END_SECONDS = 2;
 
     private final OpenParts open = new OpenParts();
     private final MetadataConfig config;
@@ -220,7 +225,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
-        var missedWrites = new MissedWriteTracker(log, clock, table, nodes);
+        var missedWrites = missedWrites(context, table, nodes);
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
@@ -255,18 +260,38 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         new MountService(log, sessionService, reads, submits, layouts, locks, cluster)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
+        var arrival = new NodeArrival(nodes, clock);
+        startTicks(base, missedWrites::record, arrival::tick);
         orders.addTo(routes);
         cluster.addTo(routes);
         fsck.addTo(routes);
         certificates.addTo(routes);
-        return new MetadataService(base.executor(), routes, leases, marks);
+        return new MetadataService(base.executor(), routes, leases, marks, arrival);
+    }
+
+    private static MissedWriteTracker missedWrites(
+            ServiceContext context, LeaseTable leases, NodeTable nodes) {
+        return new MissedWriteTracker(
+                context.log(),
+                context.clock(),
+                leases,
+                nodes,
+                row -> {
+                    var _ = context.log().submit(new PutNodeCommand(row));
+                });
     }
 
     private ExecutorService fsckThread() {
         ExecutorService thread =
                 Executors.newSingleThreadExecutor(
                         Thread.ofPlatform().daemon().name("metadata-fsck").factory());
-        opened(thread::shutdownNow);
+        opened(
+                () -> {
+                    var _ = thread.shutdownNow();
+                    if (!thread.awaitTermination(FSCK_END_SECONDS, TimeUnit.SECONDS)) {
+                        LOG.warn("A check goes on after the end of its term");
+                    }
+                });
         return thread;
     }
 

@@ -85,7 +85,7 @@ final class MetadataLink implements AutoCloseable {
     private long heartbeatMs = FIRST_HEARTBEAT_MS;
 
     /** When the next report is due. This time stays in the past until the last part is sent. */
-    private long reportDueNs;
+    private long reportDueNs = System.nanoTime();
 
     /** The first chunk of the next part of a report. */
     private long reportFrom;
@@ -188,8 +188,10 @@ final class MetadataLink implements AutoCloseable {
                 node,
                 server.address(),
                 heartbeatMs);
-        reportFrom = 0;
-        reportDueNs = System.nanoTime();
+        if (!reply.getResumed()) {
+            reportFrom = 0;
+            reportDueNs = System.nanoTime();
+        }
     }
 
     /** Only a store that seems to be in use elsewhere may become free soon. */
@@ -225,6 +227,9 @@ final class MetadataLink implements AutoCloseable {
         if (reply.getRegisterAgain()) {
             node = 0;
             register();
+            if (node != 0) {
+                wake.release(); // Only a heartbeat tells the server the state of the disk.
+            }
             return;
         }
         peers.learn(reply.getServerTimeMs(), reply.getKeysList());

@@ -44,6 +44,7 @@ import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportReply;
 import org.keelfs.wire.proto.MetadataProto.ChunkReportRequest;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
@@ -182,6 +183,8 @@ final class TestCluster implements AutoCloseable {
                 request.reply(ChunkReportReply.getDefaultInstance());
                 registered.countDown();
             }
+            case FIND_LEADER ->
+                    request.reply(FindLeaderReply.newBuilder().setIncarnation(1).build());
             default -> throw new IllegalStateException("unexpected " + request.method());
         }
     }

@@ -42,10 +42,11 @@ import org.keelfs.wire.proto.MetadataProto.RevokeReply;
 import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 
-/** Calls of an administrator to the metadata server, one at a time. */
+/** Calls of an administrator to the leading metadata server, one at a time. */
 public final class AdminConnection implements AutoCloseable {
     private static final long CALL_TIMEOUT_MS = 10_000;
 
@@ -54,6 +55,9 @@ public final class AdminConnection implements AutoCloseable {
 
     /** Pause between attempts while a server starts. */
     private static final long RETRY_MS = 100;
+
+    /** Broken connections that one call survives. */
+    private static final int REPEATS_MAX = 10;
 
     private static final int COUNTED_LOOKS = 100;
 
@@ -92,22 +96,46 @@ public final class AdminConnection implements AutoCloseable {
     /** Throws if the answer is an error. */
     VolumeReply volume(VolumeRequest request) throws InterruptedException {
         VolumeReply reply = call(RpcMethod.VOLUME, request, VolumeReply.parser());
+        if (request.hasCreate() && reply.getErrno() == Errno.EEXIST.number()) {
+            // The old leader may have created it. The keyring is random, so it identifies the call.
+            VolumeInfo wanted = request.getCreate();
+            VolumeReply found =
+                    volume(VolumeRequest.newBuilder().setInfo(wanted.getName()).build());
+            if (found.getVolumes(0).getKeyring().equals(wanted.getKeyring())) {
+                return found;
+            }
+        }
         check(reply.getErrno(), reply.getMessage());
         return reply;
     }
 
     /** The server counts all chunks before it answers. */
     NodeReply removeNode(RemoveNodeRequest request) throws InterruptedException {
-        var reply =
-                call(server, RpcMethod.REMOVE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        List<NodeStatus> named =
+                status().getNodesList().stream()
+                        .filter(
+                                node ->
+                                        request.getId() == 0
+                                                ? node.getName().equals(request.getNode())
+                                                : node.getNode() == request.getId())
+                        .toList();
+        var reply = call(RpcMethod.REMOVE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        if (reply.getErrno() == Errno.ENOENT.number() && named.size() == 1) {
+            // The old leader has removed the node, and its answer was lost.
+            NodeStatus node = named.getFirst();
+            return NodeReply.newBuilder()
+                    .setNode(node.getNode())
+                    .setName(node.getName())
+                    .setChunks(node.getChunks())
+                    .build();
+        }
         check(reply.getErrno(), reply.getMessage());
         return reply;
     }
 
     /** The server counts the node's chunks before it answers. */
     NodeReply changeNode(ChangeNodeRequest request) throws InterruptedException {
-        var reply =
-                call(server, RpcMethod.CHANGE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
+        var reply = call(RpcMethod.CHANGE_NODE, request, COUNT_TIMEOUT_MS, NodeReply.parser());
         check(reply.getErrno(), reply.getMessage());
         return reply;
     }
@@ -243,18 +271,35 @@ public final class AdminConnection implements AutoCloseable {
 
     private <M extends MessageLite> M call(RpcMethod method, MessageLite body, Parser<M> parser)
             throws InterruptedException {
-        // A server that has just started answers BUSY to orders until its nodes have registered.
-        long deadlineNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+        return call(method, body, CALL_TIMEOUT_MS, parser);
+    }
+
+    /** Repeats the call after a failover. So a second execution of a call must do no harm. */
+    private <M extends MessageLite> M call(
+            RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
+            throws InterruptedException {
+        long busyUntilNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+        int broken = 0;
         while (true) {
             try {
-                return call(server, method, body, CALL_TIMEOUT_MS, parser);
+                return call(server, method, body, timeoutMs, parser);
             } catch (RpcException e) {
-                if (e.status() != RpcStatus.BUSY || System.nanoTime() - deadlineNs > 0) {
+                if (e.status() == RpcStatus.UNREACHABLE && broken < repeatsMax()) {
+                    broken++;
+                    busyUntilNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+                } else if (e.status() != RpcStatus.BUSY || System.nanoTime() - busyUntilNs > 0) {
                     throw e;
                 }
             }
+            // A new leader answers BUSY to orders until its nodes have registered.
             pause();
         }
+    }
+
+    /** A single server that has answered gets one repeat: it may be changing to a group. */
+    private int repeatsMax() {
+        FindLeaderReply view = server.view();
+        return view.getGroup().isEmpty() ? Math.min(1, view.getMembersCount()) : REPEATS_MAX;
     }
 
     private static <M extends MessageLite> M call(

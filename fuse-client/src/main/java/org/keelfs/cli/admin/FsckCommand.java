@@ -80,8 +80,14 @@ public final class FsckCommand implements Callable<Integer> {
         try (var server = admin.connect()) {
             FsckReply reply = server.fsck(request.build());
             while (true) {
-                found += reply.getFindingsCount();
                 line.show("");
+                if (reply.getBeginAgain()) {
+                    System.err.println("the metadata server has changed: the check begins again");
+                    findings.removeIf(each -> !each.repaired());
+                    found = 0;
+                    reply = server.fsck(request.clearRun().clearAfter().build());
+                }
+                found += reply.getFindingsCount();
                 for (FsckFinding each : reply.getFindingsList()) {
                     if (json) {
                         findings.add(

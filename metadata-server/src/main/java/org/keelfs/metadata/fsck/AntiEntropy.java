@@ -83,7 +83,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     /** One task takes both results, so no status sees the comparison without what it has left. */
     private void report(Consumer<NodeTable> compared, String what) {
         Map<NodeId, Set<ChunkId>> again = Map.copyOf(unrepaired);
-        CompletableFuture.runAsync(
+        CheckWaits.await(
+                CompletableFuture.runAsync(
                         () -> {
                             compared.accept(parts.nodes());
                             long nowNs = parts.clock().nanoTime();
@@ -95,8 +96,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                                                                     .onUnrepaired(
                                                                             node, id, nowNs)));
                         },
-                        parts.executor())
-                .join();
+                        parts.executor()));
         if (repaired + left > 0) {
             LOG.info("{}: {} repaired, {} left", what, Plural.of(repaired, "chunk"), left);
         }

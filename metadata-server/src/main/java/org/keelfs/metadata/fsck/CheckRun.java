@@ -56,6 +56,8 @@ final class CheckRun implements Runnable {
     public void run() {
         String failed = "";
         try {
+            // The check reads committed rows, and has to see all that was done before it.
+            var _ = CheckWaits.await(parts.log().syncRead());
             checkTables();
             checkRestore();
             checkReplicas();
@@ -83,7 +85,7 @@ final class CheckRun implements Runnable {
     private ListedFindings<Finding> findInTables() {
         var found = new ListedFindings<Finding>(finding -> finding.repair() != null);
         return parts.log()
-                .read(
+                .readCommitted(
                         tables -> {
                             long rows =
                                     tables.counter(Counter.LIVE_INODES)
@@ -116,7 +118,7 @@ final class CheckRun implements Runnable {
     // ---- a restored database ----
 
     private void checkRestore() throws InterruptedException {
-        if (parts.log().read(Restores::isPending)) {
+        if (parts.log().readCommitted(Restores::isPending)) {
             var search = new ReplicaSearch(parts, report);
             search.run();
             boolean ended = repairs && search.endRestore();
@@ -126,8 +128,9 @@ final class CheckRun implements Runnable {
                             : "start or remove the nodes "
                                     + search.silent().stream().map(NodeId::value).toList();
             long absent =
-                    CompletableFuture.supplyAsync(parts.marks()::unknownNodes, parts.executor())
-                            .join();
+                    CheckWaits.await(
+                            CompletableFuture.supplyAsync(
+                                    parts.marks()::unknownNodes, parts.executor()));
             String detail =
                     "the database is an older copy"
                             + (ended ? "" : "; " + next)
@@ -135,7 +138,8 @@ final class CheckRun implements Runnable {
             tell(List.of(new Finding(Finding.Kind.RESTORED, null, null, detail, null)), ended);
         }
         var missing = new ListedFindings<Finding>(_ -> false);
-        List<ChunkRow> rows = parts.log().read(tables -> ReplicaSearch.missingAfter(tables, 0));
+        List<ChunkRow> rows =
+                parts.log().readCommitted(tables -> ReplicaSearch.missingAfter(tables, 0));
         while (!rows.isEmpty()) {
             for (ChunkRow row : rows) {
                 String detail =
@@ -145,7 +149,7 @@ final class CheckRun implements Runnable {
             }
             report.onRows(0);
             long last = rows.getLast().id().value();
-            rows = parts.log().read(tables -> ReplicaSearch.missingAfter(tables, last));
+            rows = parts.log().readCommitted(tables -> ReplicaSearch.missingAfter(tables, last));
         }
         tell(missing.listed(), false);
         report.addLeft(missing.others());
@@ -155,8 +159,11 @@ final class CheckRun implements Runnable {
 
     private void checkReplicas() throws InterruptedException {
         report.begin(
-                "replicas", parts.log().<Long>read(tables -> tables.counter(Counter.LIVE_CHUNKS)));
-        parts.log().read(Tables::nodes).forEach(node -> nodeNames.put(node.id(), node.name()));
+                "replicas",
+                parts.log().<Long>readCommitted(tables -> tables.counter(Counter.LIVE_CHUNKS)));
+        parts.log()
+                .readCommitted(Tables::nodes)
+                .forEach(node -> nodeNames.put(node.id(), node.name()));
         long beganNs = parts.clock().nanoTime();
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
         var found = new ListedFindings<Verdict>(replicaRepair::isPossible);
@@ -171,8 +178,9 @@ final class CheckRun implements Runnable {
         tell(findings(left, healer), false);
         report.addLeft(found.others());
         boolean complete = found.others() == 0;
-        CompletableFuture.runAsync(() -> tellStatus(left, complete, beganNs), parts.executor())
-                .join();
+        CheckWaits.await(
+                CompletableFuture.runAsync(
+                        () -> tellStatus(left, complete, beganNs), parts.executor()));
     }
 
     /**
@@ -200,12 +208,12 @@ final class CheckRun implements Runnable {
     /** Reads and scrubs find damaged sectors, and healing finds out that no copy is good. */
     private void tellLostBytes() {
         var lost =
-                CompletableFuture.supplyAsync(
-                                () -> parts.healer().lostRanges().all(), parts.executor())
-                        .join();
+                CheckWaits.await(
+                        CompletableFuture.supplyAsync(
+                                () -> parts.healer().lostRanges().all(), parts.executor()));
         List<Finding> found = new ArrayList<>();
         for (LostPart part : lost) {
-            Finding finding = parts.log().read(tables -> finding(tables, part));
+            Finding finding = parts.log().readCommitted(tables -> finding(tables, part));
             if (finding != null) {
                 found.add(finding);
             }
@@ -242,7 +250,7 @@ final class CheckRun implements Runnable {
         if (!findings.isEmpty()) {
             var _ =
                     parts.log()
-                            .read(
+                            .readCommitted(
                                     tables -> {
                                         var paths = new FindingPaths(tables, findings, report);
                                         findings.forEach(f -> tell(f, paths.of(f), repaired));

@@ -117,6 +117,8 @@ public final class Fsck {
 
     private void search() {
         try {
+            // The search reads committed rows, and the restore may not be committed yet.
+            var _ = CheckWaits.await(parts.log().syncRead());
             new ReplicaSearch(
                             parts,
                             _ -> {
@@ -149,10 +151,13 @@ public final class Fsck {
             catchUp.cancel(true); // The catch-up begins again after the check.
             thread.execute(
                     new CheckRun(parts, report, request.getRepair(), request.getFromOneReplica()));
-        } else if (report == null || report.run() != request.getRun()) {
+        } else if (report == null) {
+            rpc.reply(FsckReply.newBuilder().setBeginAgain(true).build());
+            return;
+        } else if (report.run() != request.getRun()) {
             rpc.reply(
                     FsckReply.newBuilder()
-                            .setFailed("another check has begun, or the server has restarted")
+                            .setFailed("another check has begun")
                             .setDone(true)
                             .build());
             return;

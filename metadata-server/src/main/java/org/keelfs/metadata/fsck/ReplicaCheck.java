@@ -60,7 +60,7 @@ final class ReplicaCheck {
         List<ChunkRow> rows;
         do {
             long from = last;
-            rows = log.read(tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX));
+            rows = log.readCommitted(tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX));
             Map<Boolean, List<Verdict>> found =
                     look(usable(rows.stream().filter(filter).toList())).stream()
                             .collect(Collectors.partitioningBy(Verdict::isKnown));
@@ -83,7 +83,7 @@ final class ReplicaCheck {
 
     /** Leaves out the chunks that were not found after a restore. */
     private List<ChunkRow> usable(List<ChunkRow> rows) {
-        return log.read(
+        return log.readCommitted(
                 tables ->
                         rows.stream()
                                 .filter(row -> Restores.refusal(tables, row.id()) == null)
@@ -115,7 +115,7 @@ final class ReplicaCheck {
     }
 
     private List<ChunkRow> rows(List<ChunkId> chunks) {
-        return log.read(
+        return log.readCommitted(
                 tables -> chunks.stream().map(tables::chunk).filter(Objects::nonNull).toList());
     }
 
@@ -125,11 +125,11 @@ final class ReplicaCheck {
             return List.of();
         }
         // A query makes the nodes promise its epoch, so sync the log first.
-        var _ = log.syncRead().join();
+        var _ = CheckWaits.await(log.syncRead());
         List<List<Replica>> replicas =
-                CompletableFuture.completedFuture(rows)
-                        .thenComposeAsync(query::ask, executor)
-                        .join();
+                CheckWaits.await(
+                        CompletableFuture.completedFuture(rows)
+                                .thenComposeAsync(query::ask, executor));
         List<Verdict> bad = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
@@ -148,7 +148,7 @@ final class ReplicaCheck {
 
     /** Whether the file has more sectors with data than its other chunks can have. */
     private boolean isWritten(ChunkRow row) {
-        return log.read(
+        return log.readCommitted(
                 tables -> {
                     InodeRow file = tables.inode(row.inode());
                     VolumeRow volume = file == null ? null : tables.volume(file.volume());

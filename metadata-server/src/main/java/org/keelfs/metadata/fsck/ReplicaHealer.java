@@ -69,7 +69,7 @@ final class ReplicaHealer {
                                 : "opened from what was left: the file may be older";
             }
             try {
-                repairs.get(i).join();
+                CheckWaits.await(repairs.get(i));
             } catch (CompletionException e) {
                 note = "not repaired: " + Futures.cause(e).getMessage();
             }

@@ -75,7 +75,8 @@ final class ReplicaSearch {
     /** Lets the server delete and heal again. Refused if a node was silent. */
     boolean endRestore() {
         boolean ends =
-                silent.isEmpty() && parts.log().submitSynced(new RestoreStep.End(restore)).join();
+                silent.isEmpty()
+                        && CheckWaits.await(parts.log().submitSynced(new RestoreStep.End(restore)));
         if (ends) {
             LOG.info("The restore is accepted: the server deletes and heals again");
         }
@@ -86,7 +87,7 @@ final class ReplicaSearch {
         long last = 0;
         while (true) {
             long from = last;
-            List<ChunkRow> rows = parts.log().read(tables -> missingAfter(tables, from));
+            List<ChunkRow> rows = parts.log().readCommitted(tables -> missingAfter(tables, from));
             if (rows.isEmpty()) {
                 return true;
             }
@@ -112,7 +113,8 @@ final class ReplicaSearch {
             List<ChunkRow> rows =
                     parts
                             .log()
-                            .read(tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX))
+                            .readCommitted(
+                                    tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX))
                             .stream()
                             .filter(row -> row.id().value() <= end)
                             .toList();
@@ -155,14 +157,15 @@ final class ReplicaSearch {
             changes.add(new ChunkChange.Searched(row.id(), at, fresh.get(i)));
         }
         steps.onRows(rows.size());
-        return parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)).join();
+        return CheckWaits.await(
+                parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)));
     }
 
     /** A copy begins with its origin. A chunk behind the size may never have been written. */
     private boolean mayBeEmpty(ChunkRow row) {
         return row.origin() != null
                 || parts.log()
-                        .read(
+                        .readCommitted(
                                 tables -> {
                                     InodeRow file = tables.inode(row.inode());
                                     return file != null
@@ -177,7 +180,7 @@ final class ReplicaSearch {
         for (int attempt = 1; ; attempt++) {
             Set<NodeId> skipped = Set.copyOf(silent);
             List<List<Replica>> answers =
-                    onExecutor(() -> parts.query().search(rows, whom, skipped)).join();
+                    CheckWaits.await(onExecutor(() -> parts.query().search(rows, whom, skipped)));
             List<NodeId> failed =
                     answers.stream()
                             .flatMap(List::stream)
@@ -211,10 +214,10 @@ final class ReplicaSearch {
     }
 
     private long counter(Counter counter) {
-        return parts.log().read(tables -> tables.counter(counter));
+        return parts.log().readCommitted(tables -> tables.counter(counter));
     }
 
     private <T> T onExecutor(Supplier<T> task) {
-        return CompletableFuture.supplyAsync(task, parts.executor()).join();
+        return CheckWaits.await(CompletableFuture.supplyAsync(task, parts.executor()));
     }
 }

@@ -57,7 +57,7 @@ public final class RowRepairs {
                             touched.stream().map(LeaseNeed::clear).toList(),
                             new Cleared(repair, touched, done));
                 });
-        return done.join();
+        return CheckWaits.await(done);
     }
 
     private final class Cleared implements LeaseDriver.Waiter {

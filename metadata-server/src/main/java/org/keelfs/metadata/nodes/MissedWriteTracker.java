@@ -2,6 +2,8 @@ package org.keelfs.metadata.nodes;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.log.MetadataLog;
@@ -11,6 +13,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.proto.MetadataProto.MissedWrite;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -19,16 +22,52 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
  * Schedules comparisons of the replicas that may have missed writes of a mount. A mount that dies
  * reports none, so the server compares the chunks of all files that the mount could write. Confined
  * to the service's executor.
+ *
+ * @param store submits a changed row to the log
  */
-public record MissedWriteTracker(MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes) {
+public record MissedWriteTracker(
+        MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes, Consumer<NodeRow> store) {
     private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
 
-    /** A living mount names the writes itself. */
-    public void onReport(MountReport report) {
+    /** Records in the rows of the nodes which comparisons are due, for the next leader. */
+    public void record() {
+        for (NodeTable.Node node : nodes.all()) {
+            NodeRow before = node.row();
+            NodeRow row = nodes.updateRow(before.id(), clock);
+            if (!row.comparison().equals(before.comparison())) {
+                store.accept(row);
+            }
+        }
+    }
+
+    /** A living mount names the writes itself. It may forget them when the result is complete. */
+    public CompletableFuture<Long> onReport(MountReport report) {
+        if (report.getMissedCount() == 0) {
+            return CompletableFuture.completedFuture(0L);
+        }
         long nowNs = clock.nanoTime();
         for (MissedWrite missed : report.getMissedList()) {
             nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
         }
+        record();
+        return log.syncRead();
+    }
+
+    /**
+     * The session is being evicted. If it has died with the last leader, its leases are unknown,
+     * and it may have written to any chunk.
+     */
+    public void onEvicted(SessionId session, boolean connected) {
+        if (leases.isReclaiming(session)) {
+            compareAll(clock.nanoTime());
+        } else if (connected) {
+            onSilent(session);
+        }
+        record();
+    }
+
+    private void compareAll(long nowNs) {
+        nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
     }
 
     /** The session has lost its connection, or is being evicted. It still has its leases. */
@@ -37,7 +76,7 @@ public record MissedWriteTracker(MetadataLog log, Clock clock, LeaseTable leases
         List<ChunkRow> rows = log.read(tables -> chunksOf(tables, files));
         long nowNs = clock.nanoTime();
         if (files.size() == LIMIT || rows.size() >= LIMIT) {
-            nodes.all().forEach(node -> nodes.onMissed(node.row().id(), new ChunkId(0), nowNs));
+            compareAll(nowNs);
             return;
         }
         for (ChunkRow row : rows) {

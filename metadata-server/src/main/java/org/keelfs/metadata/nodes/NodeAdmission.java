@@ -164,8 +164,11 @@ public final class NodeAdmission {
                     row.id().value());
         }
         boolean whole = isWhole(row, request);
-        if (known.lastStart == LastStart.ANSWERS
-                || (known.lastStart == LastStart.HEARD && !whole)) {
+        boolean runs =
+                known.lastStart == LastStart.ANSWERS
+                        || (known.lastStart == LastStart.HEARD && !whole);
+        // The node's own old connection may still look open.
+        if (runs && !(whole && startOf(request) == row.lastStart())) {
             return new Answer.Refused(
                     "a copy of this store runs at %s"
                             .formatted(Endpoints.of(row.host(), row.port())),
@@ -196,6 +199,20 @@ public final class NodeAdmission {
         return new Answer.Admitted(row(row.id(), request, freshEpoch, nonVoting, kept, row));
     }
 
+    /**
+     * Whether the process on record registers again, and this server knows all of its past. A
+     * database that is an older copy does not.
+     */
+    public static boolean resumes(NodeRow row, RegisterNodeRequest request) {
+        return startOf(request) == row.lastStart()
+                && request.getRegistration() <= row.registration()
+                && isWhole(row, request);
+    }
+
+    private static long startOf(RegisterNodeRequest request) {
+        return request.getStarts(request.getStartsCount() - 1);
+    }
+
     private static boolean isWhole(NodeRow row, RegisterNodeRequest request) {
         boolean continues =
                 request.getStartsList().contains(row.lastStart())
@@ -218,7 +235,7 @@ public final class NodeAdmission {
                 request.getPort(),
                 request.getRack(),
                 false,
-                request.getStarts(request.getStartsCount() - 1),
+                startOf(request),
                 registration,
                 request.getLogEnd(),
                 nonVoting,
@@ -226,7 +243,8 @@ public final class NodeAdmission {
                 before != null && before.draining(),
                 request.getHostname(),
                 before == null ? 0 : before.replacement(),
-                before == null ? 0 : before.maintainedUntilMs());
+                before == null ? 0 : before.maintainedUntilMs(),
+                before == null ? NodeRow.Comparison.NONE : before.comparison());
     }
 
     private static Answer refused(String format, @Nullable Object... arguments) {

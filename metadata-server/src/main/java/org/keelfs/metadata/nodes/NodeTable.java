@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -45,6 +46,9 @@ public final class NodeTable {
     /** Pause before the next comparison of a replica that did not answer or stayed behind. */
     static final long RETRY_NS = TimeUnit.SECONDS.toNanos(30);
 
+    /** A running node has this long to find a new leader, also if its heartbeats are quick. */
+    private static final long FIND_LEADER_NS = TimeUnit.SECONDS.toNanos(5);
+
     private final long silenceNs;
 
     /**
@@ -70,7 +74,11 @@ public final class NodeTable {
         private final NodeContact contact = new NodeContact();
         private final MissedChunks missed = new MissedChunks();
         private long heardNs;
-        private Comparison next = new Comparison(0, false);
+        private Comparison next;
+
+        /** Begin of a complete comparison that the row does not have yet. */
+        private @Nullable Long comparedNs;
+
         private double load;
         private NodeReport report = NodeReport.started(0, 0, 0);
         private long bytesPerSecond;
@@ -80,6 +88,7 @@ public final class NodeTable {
 
         private Node(NodeRow row) {
             this.row = row;
+            this.next = new Comparison(0, row.comparison().due());
         }
 
         /** Whether it was away or missed writes, and its replicas are not yet known to be equal. */
@@ -160,6 +169,36 @@ public final class NodeTable {
         node.next = new Comparison(nowNs + SETTLE_NS, known);
         node.report = NodeReport.started(totalBytes, freeBytes, node.report.chunks());
         node.bytesPerSecond = 0;
+    }
+
+    /** The same for the process on record, which goes on with the comparisons of its row. */
+    public void onResumed(Node node, NodeRow row, long totalBytes, long freeBytes, Clock clock) {
+        long nowNs = clock.nanoTime();
+        boolean wasAway =
+                node.registered
+                        ? !isAlive(row.id(), nowNs)
+                        : node.next.wasAway
+                                || nowNs - listensSinceNs >= Math.max(silenceNs, FIND_LEADER_NS);
+        long sinceNs = clock.wallNs() - TimeUnit.MILLISECONDS.toNanos(row.comparison().lastMs());
+        long dailyNs = nowNs + Math.clamp(COMPARE_NS - sinceNs, SETTLE_NS, COMPARE_NS);
+        Comparison planned = node.registered ? node.next : new Comparison(dailyNs, false);
+        onRegistered(row, totalBytes, freeBytes, nowNs);
+        node.next = wasAway ? node.next : planned;
+    }
+
+    /** Writes the state of a node's comparisons into its row. Returns the row. */
+    public NodeRow updateRow(NodeId id, Clock clock) {
+        Node node = Objects.requireNonNull(nodes.get(id));
+        long nowNs = clock.nanoTime();
+        boolean silent = node.registered && nowNs - node.heardNs >= silenceNs;
+        long lastMs =
+                node.comparedNs == null
+                        ? node.row.comparison().lastMs()
+                        : (clock.wallNs() - (nowNs - node.comparedNs)) / 1_000_000;
+        node.comparedNs = null;
+        boolean due = node.mayBeBehind() || silent || node.isUnreachable();
+        node.row = node.row.withComparison(new NodeRow.Comparison(due, lastMs));
+        return node.row;
     }
 
     /** Sets the connection of a node. Returns whether it is a new one. */
@@ -319,6 +358,7 @@ public final class NodeTable {
             // The node may have been away again meanwhile.
             if (compared.contains(node.row.id()) && beganNs - node.next.atNs >= 0) {
                 node.next = new Comparison(beganNs + COMPARE_NS, false);
+                node.comparedNs = beganNs;
             }
         }
     }

@@ -4,6 +4,7 @@ import java.util.Set;
 import java.util.concurrent.Executor;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcHandler;
@@ -30,17 +31,26 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);
 
+    /** These calls report on the nodes, also on those that are dead. */
+    private static final Set<RpcMethod> REPORTS = Set.of(RpcMethod.STATUS, RpcMethod.FSCK);
+
     private final Executor executor;
     private final RpcRoutes routes;
     private final LeaseDriver leases;
     private final LogMarks marks;
+    private final NodeArrival arrival;
 
     public MetadataService(
-            Executor executor, RpcRoutes routes, LeaseDriver leases, LogMarks marks) {
+            Executor executor,
+            RpcRoutes routes,
+            LeaseDriver leases,
+            LogMarks marks,
+            NodeArrival arrival) {
         this.executor = executor;
         this.routes = routes;
         this.leases = leases;
         this.marks = marks;
+        this.arrival = arrival;
     }
 
     @Override
@@ -48,27 +58,29 @@ public final class MetadataService implements RpcHandler {
         Runnable handling = routes.decoded(rpc);
         executor.execute(
                 () -> {
-                    try {
-                        if (WAIT_FOR_NODES.contains(rpc.method())) {
-                            requireNodesHeard();
-                        }
-                        handling.run();
-                    } catch (RpcException | FsException refused) {
-                        CallAnswers.fail(rpc, refused);
-                    } catch (RuntimeException bug) {
-                        CallAnswers.fail(rpc, bug);
-                        // The tables change all or nothing, but leases do not. Only if they are
-                        // broken now does the server end: mounts reclaim them after the restart.
-                        leases.invariants();
+                    boolean needsNodes = WAIT_FOR_NODES.contains(rpc.method());
+                    if (needsNodes && !marks.hasHeardMost()) {
+                        rpc.fail(
+                                RpcStatus.BUSY,
+                                "the metadata server has started, and waits for the storage nodes");
+                    } else if (needsNodes || REPORTS.contains(rpc.method())) {
+                        arrival.after(() -> handle(rpc, handling));
+                    } else {
+                        handle(rpc, handling);
                     }
                 });
     }
 
-    private void requireNodesHeard() {
-        if (!marks.hasHeardMost()) {
-            throw new RpcException(
-                    RpcStatus.BUSY,
-                    "the metadata server has started, and waits for the storage nodes");
+    private void handle(RpcRequest rpc, Runnable handling) {
+        try {
+            handling.run();
+        } catch (RpcException | FsException refused) {
+            CallAnswers.fail(rpc, refused);
+        } catch (RuntimeException bug) {
+            CallAnswers.fail(rpc, bug);
+            // The tables change all or nothing, but leases do not. Only if they are broken now does
+            // the server end: mounts reclaim them after the restart.
+            leases.invariants();
         }
     }
 }

@@ -128,16 +128,27 @@ public final class NodeService {
         var before = nodes.node(row.id());
         boolean lost =
                 before != null && row.nonVoting().before() != before.row().nonVoting().before();
-        nodes.onRegistered(row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
+        boolean resumed = before != null && NodeAdmission.resumes(before.row(), request);
+        if (before != null && resumed) {
+            nodes.onResumed(before, row, request.getTotalBytes(), request.getFreeBytes(), clock);
+        } else {
+            nodes.onRegistered(
+                    row, request.getTotalBytes(), request.getFreeBytes(), clock.nanoTime());
+        }
+        // One record has the new start and the comparison that it makes due.
+        NodeRow stored = nodes.updateRow(row.id(), clock);
         watch(row.id(), rpc.peer());
         CallAnswers.send(
                 rpc,
-                record(row)
+                record(stored)
                         .thenCombineAsync(
                                 marks.markFor(row),
                                 (_, mark) -> {
                                     log(row, lost);
-                                    return admission(row).toBuilder().setMark(mark).build();
+                                    return admission(row).toBuilder()
+                                            .setMark(mark)
+                                            .setResumed(resumed)
+                                            .build();
                                 },
                                 executor));
     }

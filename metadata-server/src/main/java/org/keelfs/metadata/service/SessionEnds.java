@@ -67,8 +67,8 @@ public final class SessionEnds implements LeaseDriver.Port {
     }
 
     /** A mount reports the writes that nodes have missed, with a renewal or at its end. */
-    void onMissedWrites(MountReport report) {
-        missedWrites.onReport(report);
+    CompletableFuture<Long> onMissedWrites(MountReport report) {
+        return missedWrites.onReport(report);
     }
 
     /** This connection has ended. Its mounts may be dead. */
@@ -142,9 +142,7 @@ public final class SessionEnds implements LeaseDriver.Port {
         Session session = sessions.find(id);
         limited.say(
                 session == null ? id : session.subject(), "Session " + id + " is evicted: " + why);
-        if (session != null && session.peer() != null) {
-            missedWrites.onSilent(id);
-        }
+        missedWrites.onEvicted(id, session != null && session.peer() != null);
         boolean dead = replaced.remove(id);
         anyEvicted |= !dead;
         var _ =

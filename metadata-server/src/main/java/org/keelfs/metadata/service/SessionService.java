@@ -297,8 +297,8 @@ public final class SessionService {
 
     void renew(RpcRequest rpc, RenewRequest request) {
         Session session = renewed(rpc, request);
+        var recorded = ends.onMissedWrites(request.getReport());
         if (request.hasReport()) {
-            ends.onMissedWrites(request.getReport());
             session.activity().onReport(request.getReport(), System.nanoTime(), serverTimeMs());
         }
         boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
@@ -307,12 +307,13 @@ public final class SessionService {
             return;
         }
         layouts.resumeParked();
-        rpc.reply(
+        var reply =
                 RenewReply.newBuilder()
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
-                        .build());
+                        .build();
+        CallAnswers.send(rpc, recorded.thenApply(_ -> reply));
     }
 
     private long serverTimeMs() {
@@ -321,7 +322,7 @@ public final class SessionService {
 
     void close(RpcRequest rpc, CloseSessionRequest request) {
         var _ = require(rpc, request.getSession());
-        ends.onMissedWrites(request.getReport());
+        var _ = ends.onMissedWrites(request.getReport()); // The session's end is synced behind it.
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(
                 rpc,

@@ -47,7 +47,8 @@ class NodeAdmissionTest {
                 false,
                 "m",
                 0,
-                0);
+                0,
+                NodeRow.Comparison.NONE);
     }
 
     private void know(NodeRow row, LastStart lastStart) {

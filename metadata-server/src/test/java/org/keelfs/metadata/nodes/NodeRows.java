@@ -27,6 +27,7 @@ public final class NodeRows {
                 false,
                 "",
                 0,
-                0);
+                0,
+                NodeRow.Comparison.NONE);
     }
 }

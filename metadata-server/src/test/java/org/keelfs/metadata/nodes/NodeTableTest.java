@@ -11,6 +11,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.NodeRow;
 
 /** Which stores may get a replica. */
 class NodeTableTest {
@@ -115,6 +116,47 @@ class NodeTableTest {
 
         nodes.onRegistered(second, 1, 1, 100 * SECOND_NS);
         assertEquals(Set.of(first.id()), nodes.toCompare(101 * SECOND_NS), "it has waited enough");
+    }
+
+    @Test
+    void aNewLeaderGoesOnWithTheDailyComparison() {
+        var row = NodeRows.of(1, "a");
+        var old = new NodeTable(List.of(), DAY_NS, 0);
+        old.onRegistered(row, 1, 1, 0);
+        old.onCompared(Set.of(row.id()), 20 * SECOND_NS);
+        var stored =
+                old.updateRow(row.id(), new FixedClock(30 * SECOND_NS, DAY_NS + 10 * SECOND_NS));
+        assertEquals(new NodeRow.Comparison(false, DAY_NS / 1_000_000), stored.comparison());
+
+        var nodes = new NodeTable(List.of(stored), DAY_NS, 0);
+        nodes.onResumed(nodes.node(row.id()), stored, 1, 1, new FixedClock(0, DAY_NS + DAY_NS / 2));
+        assertEquals(Set.of(), nodes.toCompare(DAY_NS / 2 - 1));
+        assertEquals(Set.of(row.id()), nodes.toCompare(DAY_NS / 2));
+        assertFalse(nodes.node(row.id()).mayBeBehind());
+    }
+
+    @Test
+    void aNodeThatWasSilentBeforeOrAfterAFailoverWasAway() {
+        var row = NodeRows.of(1, "a");
+        var old = new NodeTable(List.of(), SECOND_NS, 0);
+        old.onRegistered(row, 1, 1, 0);
+        var silent = old.updateRow(row.id(), new FixedClock(3 * SECOND_NS, 0));
+        assertTrue(isBehindAfterResuming(silent, 0));
+        assertTrue(isBehindAfterResuming(row, 6 * SECOND_NS));
+        assertFalse(isBehindAfterResuming(row, 4 * SECOND_NS));
+    }
+
+    private static boolean isBehindAfterResuming(NodeRow row, long afterNs) {
+        var nodes = new NodeTable(List.of(row), SECOND_NS, 0);
+        nodes.onResumed(nodes.node(row.id()), row, 1, 1, new FixedClock(afterNs, 0));
+        return nodes.node(row.id()).mayBeBehind();
+    }
+
+    private record FixedClock(long nanoTime, long wallNs) implements Clock {
+        @Override
+        public long sinceBootNs() {
+            return nanoTime;
+        }
     }
 
     /** The first node sends its heartbeats. Returns what has to be compared at the end. */

@@ -1,0 +1,28 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+
+/** Waits of the check's thread. */
+final class CheckWaits {
+    private CheckWaits() {}
+
+    /**
+     * As {@link CompletableFuture#join}, but an interrupt cancels the check. The executor of a term
+     * that has ended drops its tasks, so their futures never complete.
+     */
+    static <T> T await(CompletableFuture<T> future) {
+        try {
+            return future.get();
+        } catch (ExecutionException e) {
+            throw new CompletionException(e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            var cancelled = new CancellationException();
+            cancelled.initCause(e);
+            throw cancelled;
+        }
+    }
+}
