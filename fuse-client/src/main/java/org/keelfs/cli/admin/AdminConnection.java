@@ -298,7 +298,7 @@ public final class AdminConnection implements AutoCloseable {
 
     /** A single server that has answered gets one repeat: it may be changing to a group. */
     private int repeatsMax() {
-        FindLeaderReply view = server.view();
+        FindLeaderReply view = view();
         return view.getGroup().isEmpty() ? Math.min(1, view.getMembersCount()) : REPEATS_MAX;
     }
 
