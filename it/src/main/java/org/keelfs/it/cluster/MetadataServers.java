@@ -205,6 +205,10 @@ public final class MetadataServers {
             String name, RpcMethod method, MessageLite request, Parser<M> parser) {
         String host = ConfigFiles.setting(cluster.config(name), "host");
         int port = Integer.parseInt(ConfigFiles.setting(cluster.config(name), "port"));
+        // A connection that fails costs much more than this look, and writes a line to the log.
+        if (!ConfigFiles.isTaken(host, port)) {
+            return Optional.empty();
+        }
         try (RpcClient server = transport().connect(host, port, Role.METADATA, 1)) {
             RpcReply reply = server.call(method, request, CALL_TIMEOUT_MS).join();
             try {
