@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
+import com.fasterxml.jackson.databind.node.TextNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
@@ -158,6 +159,34 @@ public final class ConfigFile {
             boolean required = setting.value().equals(Setting.REQUIRED);
             out.append(required ? "# (required) " : "# ").append(key.key());
             out.append(": ").append(required ? "" : setting.value()).append("\n\n");
+        }
+        return out.toString();
+    }
+
+    /** The settings that differ from their defaults, as YAML. Paths are left out. */
+    public static String portable(Record config) {
+        var out = new StringBuilder();
+        for (RecordComponent component : config.getClass().getRecordComponents()) {
+            if (component.getType() == Path.class) {
+                continue;
+            }
+            var key = SettingKey.of(component);
+            SettingKey.Suffix unit = key.unit();
+            Object value;
+            try {
+                value = component.getAccessor().invoke(config);
+            } catch (ReflectiveOperationException e) {
+                throw new IllegalStateException(e);
+            }
+            String text =
+                    unit != null && value instanceof Number number
+                            ? unit.format(number.longValue())
+                            : String.valueOf(value);
+            if (!text.equals(setting(component).value())) {
+                // YAML has the strings of JSON.
+                out.append(key.key()).append(": ");
+                out.append(value instanceof String ? new TextNode(text) : text).append('\n');
+            }
         }
         return out.toString();
     }

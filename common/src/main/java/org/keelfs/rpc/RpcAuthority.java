@@ -41,6 +41,7 @@ public interface RpcAuthority {
                                 REVOKE,
                                 CERTIFICATES,
                                 DASHBOARD,
+                                BACKUP,
                                 REMOVE_MEMBER,
                                 DIAGNOSE ->
                                 role == Role.ADMIN;

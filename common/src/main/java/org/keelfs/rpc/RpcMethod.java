@@ -83,6 +83,8 @@ public enum RpcMethod {
     DASHBOARD(111),
     /** Admin to server and node, server to client: DiagnoseRequest, DiagnoseReply. */
     DIAGNOSE(112),
+    /** Admin: BackupRequest, BackupReply. */
+    BACKUP(130),
     /** Every role to any metadata server: FindLeaderRequest, FindLeaderReply. */
     FIND_LEADER(120),
     /** New metadata server to the leader: AddMemberRequest, AddMemberReply. */

@@ -46,6 +46,7 @@ public final class RunningServer implements AutoCloseable {
             StartNote.requireMounted(config);
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
+            BackupParts.deleteCheckpoints(config);
             var disk = new ServerDisk(config.dataDir(), (long) config.storeReserveMib() << 20);
             transport =
                     open.add(

@@ -266,6 +266,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         cluster.addTo(routes);
         fsck.addTo(routes);
         certificates.addTo(routes);
+        opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
     }
 

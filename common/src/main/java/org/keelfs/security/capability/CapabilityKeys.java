@@ -5,7 +5,9 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.InvalidKeyException;
 import java.security.NoSuchAlgorithmException;
+import java.security.SecureRandom;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
@@ -36,14 +38,26 @@ public final class CapabilityKeys {
     private final byte[] master;
 
     /**
-     * @param master secret K of the cluster, {@link #KEY_BYTES} random bytes
+     * @param master secret K of the cluster, {@link #KEY_BYTES} random bytes, or what {@link
+     *     #renewed} has made of it
      */
     public CapabilityKeys(byte[] master) {
-        if (master.length != KEY_BYTES) {
+        if (master.length != KEY_BYTES && master.length != 2 * KEY_BYTES) {
             throw new IllegalArgumentException(
                     "a capability key has " + KEY_BYTES + " bytes, not " + master.length);
         }
         this.master = master.clone();
+    }
+
+    /**
+     * The secret for a restored server. Its node keys are new, so nodes refuse the capabilities of
+     * the former servers. {@link #authenticate} stays the same, so the marks of nodes stay valid.
+     */
+    public static byte[] renewed(byte[] master, SecureRandom random) {
+        var next = new byte[2 * KEY_BYTES];
+        random.nextBytes(next);
+        System.arraycopy(master, 0, next, 0, KEY_BYTES);
+        return next;
     }
 
     /** The id of the key that signs at this server time. */
@@ -64,7 +78,7 @@ public final class CapabilityKeys {
      * @param label the kind of message; no label begins with another one
      */
     public ByteString authenticate(String label, ByteString message) {
-        Mac mac = mac(master);
+        Mac mac = mac(Arrays.copyOf(master, KEY_BYTES));
         mac.update(label.getBytes(StandardCharsets.US_ASCII));
         return ByteString.copyFrom(mac.doFinal(message.toByteArray()));
     }

@@ -18,6 +18,8 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.BackupReply;
+import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
 import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
@@ -218,6 +220,12 @@ public final class AdminConnection implements AutoCloseable {
         if (reply.getErrno() != Errno.ENOENT.number()) {
             check(reply.getErrno(), reply.getMessage());
         }
+    }
+
+    /** The next piece of a backup. The first one waits for a checkpoint of the database. */
+    BackupReply backup(long offset) throws InterruptedException {
+        var request = BackupRequest.newBuilder().setOffset(offset).build();
+        return call(RpcMethod.BACKUP, request, COUNT_TIMEOUT_MS, BackupReply.parser());
     }
 
     /** Begins a check, or asks how far it is. */

@@ -29,7 +29,10 @@ public final class AdminOptions {
 
     /** A connection to the metadata server. It connects with the first call. */
     public AdminConnection connect() throws Exception {
-        Path file = config == null ? paths().admin() : config;
-        return new AdminConnection(ConfigFile.load(file, AdminConfig.class));
+        return new AdminConnection(load());
+    }
+
+    AdminConfig load() {
+        return ConfigFile.load(config == null ? paths().admin() : config, AdminConfig.class);
     }
 }

@@ -1,25 +1,25 @@
 package org.keelfs.cli.admin;
 
+import java.util.List;
+import java.util.concurrent.Callable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.report.ClusterReport;
-
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-import java.util.List;
-import java.util.concurrent.Callable;
-
 /** The command {@code keelfs metadata}. */
 @Command(
         name = "metadata",
-        description = "Lists and removes metadata servers.",
+        description = "Lists and removes metadata servers; makes and restores backups.",
         subcommands = {
             MetadataServersCommand.ListMembers.class,
-            MetadataServersCommand.RemoveMember.class
+            MetadataServersCommand.RemoveMember.class,
+            MetadataBackup.class,
+            MetadataRestore.class
         })
 public final class MetadataServersCommand {
     @Command(

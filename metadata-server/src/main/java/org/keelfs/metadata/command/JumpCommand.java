@@ -29,6 +29,11 @@ public record JumpCommand(LogMark mark) implements MetadataCommand<Boolean> {
                     new Jump(Counter.NODE, 64),
                     new Jump(Counter.VOLUME, 64));
 
+    /** A jump from the present counters. No start of a server has the id 0. */
+    static JumpCommand withoutMark(Tables tables) {
+        return new JumpCommand(LogMark.newBuilder().addAllCounters(counters(tables)).build());
+    }
+
     /** The counters for a mark. */
     static List<Long> counters(Tables tables) {
         return JUMPS.stream().map(jump -> tables.counter(jump.counter)).toList();

@@ -27,6 +27,7 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.OPEN_SESSION,
                     RpcMethod.LAYOUT,
                     RpcMethod.INVITE,
+                    RpcMethod.BACKUP,
                     RpcMethod.REVOKE,
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);

@@ -197,8 +197,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                 + " is damaged before its end ("
                 + how
                 + "): the server does not start, and nothing was changed. Keep this directory, look"
-                + " at the disk, and restore the directory from a copy made while the server was"
-                + " stopped";
+                + " at the disk, and run `keelfs metadata restore` with a backup";
     }
 
     private static long records(RocksDB db) throws RocksDBException {
@@ -363,6 +362,15 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
             throw new IOException("cannot copy the metadata store: " + e.getMessage(), e);
         }
         StoreFormat.write(directory);
+    }
+
+    /** Reads all sorted files. A {@link StoreException} names a damaged one. */
+    public void verifyChecksums() {
+        try {
+            db.verifyChecksum();
+        } catch (RocksDBException e) {
+            throw new StoreException("the metadata store is damaged", e);
+        }
     }
 
     /** Syncs everything that was written before this call. */

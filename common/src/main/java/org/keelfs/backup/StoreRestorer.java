@@ -1,0 +1,24 @@
+package org.keelfs.backup;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The part of a restore that knows the database. The command line finds the implementation by
+ * {@link java.util.ServiceLoader}, so it does not need the server's module at compile time.
+ */
+public interface StoreRestorer {
+    /**
+     * Checks a copy of a database, and makes it that of a single server. All counters jump, all
+     * sessions end, and the server will delete nothing before a repair. The changes are durable on
+     * return. An exception says in one line why the copy is of no use.
+     *
+     * @param store the copy, which no process uses
+     * @param survivor the data directory from which the copy was made; null: a backup
+     * @param revoked names of the former servers
+     * @return the time up to which their certificates are revoked, milliseconds since 1970
+     */
+    long restore(Path store, @Nullable Path survivor, Set<String> revoked) throws IOException;
+}

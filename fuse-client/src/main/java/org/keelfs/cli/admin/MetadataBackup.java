@@ -1,0 +1,172 @@
+package org.keelfs.cli.admin;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.Files;
+import java.nio.file.LinkOption;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.Comparator;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.backup.BackupFile;
+import org.keelfs.base.FileTrees;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.report.Units;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.BackupReply;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs metadata backup}. */
+@Command(
+        name = "backup",
+        description = {
+            "Writes a consistent, compressed copy of all metadata, while the cluster runs.",
+            "Keep the file secret: it has the key of the cluster's authority.",
+            "It has neither the content of files nor the passwords of volumes."
+        })
+final class MetadataBackup implements Callable<Integer> {
+    /** A failover ends a backup, and the next leader makes a new one. */
+    private static final int ATTEMPTS = 3;
+
+    /** The order of these names is the order of their times. */
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss.SSS'Z'").withZone(ZoneOffset.UTC);
+
+    private static final String UNFINISHED = ".keelfs-backup-";
+
+    /** An unfinished file that has not grown for this long is that of a killed command. */
+    private static final Duration ABANDONED = Duration.ofHours(1);
+
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Parameters(
+            paramLabel = "FILE|DIRECTORY",
+            description = "A new file. In a directory, the file gets a name with the time.")
+    Path target = Path.of("");
+
+    @Option(
+            names = "--keep",
+            paramLabel = "N",
+            description = "Then deletes all but the last N backups of this cluster in DIRECTORY.")
+    @Nullable Integer keep;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    boolean json;
+
+    /** The result, for programs. */
+    record Written(String file, long bytes) {}
+
+    @Override
+    public Integer call() throws Exception {
+        boolean intoDirectory = Files.isDirectory(target);
+        if (keep != null && (keep < 1 || !intoDirectory)) {
+            throw new CliException(
+                    ExitCode.USAGE, "--keep needs a number from 1, and a directory that exists");
+        }
+        // A new cluster on this host must not push out the backups of the old one.
+        var authority = TlsIdentity.readCertificate(admin.load().ca());
+        String prefix = "keelfs-" + PeerIdentity.fingerprintOf(authority).substring(0, 8) + "-";
+        Path file = intoDirectory ? target.resolve(prefix + now() + ".zip") : target;
+        write(file);
+        if (keep != null) {
+            deleteOld(file, prefix, keep);
+        }
+        if (json) {
+            JsonOutput.print(new Written(file.toString(), Files.size(file)));
+        } else {
+            System.out.printf("%s: %s%n", file, Units.bytes(Files.size(file)));
+        }
+        return ExitCode.OK;
+    }
+
+    /** The present time, as a part of a file's name. */
+    static String now() {
+        return TIME.format(Instant.now());
+    }
+
+    /** The file gets its name only when it is complete and durable. */
+    private void write(Path file) throws Exception {
+        Path directory = file.toAbsolutePath().resolveSibling("");
+        if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
+            throw new FileAlreadyExistsException(file.toString());
+        }
+        if (!Files.isDirectory(directory)) {
+            throw new CliException(ExitCode.NOT_FOUND, "no such directory: " + directory);
+        }
+        Path unfinished = Files.createTempFile(directory, UNFINISHED, ""); // With mode 0600.
+        unfinished.toFile().deleteOnExit(); // For Ctrl-C.
+        try (var server = admin.connect()) {
+            for (int attempt = 1; !fetch(server, unfinished); attempt++) {
+                if (attempt == ATTEMPTS) {
+                    throw new CliException(
+                            ExitCode.UNREACHABLE,
+                            "the connection to the metadata server broke " + ATTEMPTS + " times");
+                }
+            }
+            FileTrees.sync(unfinished);
+            BackupFile.verify(unfinished);
+            Files.move(unfinished, file);
+            FileTrees.sync(directory);
+        } finally {
+            Files.deleteIfExists(unfinished);
+        }
+    }
+
+    /** Returns false if the server has lost the backup, for example at a failover. */
+    private static boolean fetch(AdminConnection server, Path file)
+            throws IOException, InterruptedException {
+        var line = new TerminalLine();
+        long offset = 0;
+        try (OutputStream out = Files.newOutputStream(file)) {
+            BackupReply reply;
+            do {
+                reply = server.backup(offset);
+                reply.getPiece().writeTo(out);
+                offset += reply.getPiece().size();
+                line.show(reply.getPackedBytes(), reply.getTotalBytes(), Units.bytes(offset));
+            } while (!reply.getLast() && !reply.getUnknown());
+            return reply.getLast();
+        } finally {
+            line.show("");
+        }
+    }
+
+    /** The new backup stays, also if the clock was set back. */
+    private void deleteOld(Path fresh, String prefix, int count) throws IOException {
+        List<Path> files;
+        try (Stream<Path> all = Files.list(target)) {
+            files =
+                    all.filter(file -> !file.equals(fresh))
+                            .sorted(Comparator.reverseOrder())
+                            .toList();
+        }
+        var backup = Pattern.compile(prefix + "[0-9]{8}T[0-9.]{10}Z\\.zip");
+        Instant abandoned = Instant.now().minus(ABANDONED);
+        int kept = 1;
+        for (Path file : files) {
+            String name = String.valueOf(file.getFileName());
+            boolean old =
+                    name.startsWith(UNFINISHED)
+                            ? Files.getLastModifiedTime(file).toInstant().isBefore(abandoned)
+                            : backup.matcher(name).matches() && ++kept > count;
+            if (old) {
+                Files.deleteIfExists(file);
+            }
+        }
+    }
+}

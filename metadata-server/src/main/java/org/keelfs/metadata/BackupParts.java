@@ -1,0 +1,49 @@
+package org.keelfs.metadata;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Executors;
+import org.keelfs.backup.BackupFile;
+import org.keelfs.base.FileTrees;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.restore.BackupService;
+import org.keelfs.rpc.MemberList;
+import org.keelfs.security.pki.CertificateAuthority;
+
+/** Wires the backups of a metadata server. */
+final class BackupParts {
+    private BackupParts() {}
+
+    private static Path checkpoints(MetadataConfig config) {
+        return config.dataDir().resolve("backups-in-progress");
+    }
+
+    /** Deletes the checkpoints that an earlier process has left. The caller has the lock. */
+    static void deleteCheckpoints(MetadataConfig config) throws IOException {
+        FileTrees.delete(checkpoints(config));
+    }
+
+    /** The service of one term. */
+    static BackupService service(MetadataConfig config, MetadataLog log, MetadataGroup group) {
+        return new BackupService(
+                log,
+                checkpoints(config),
+                directory -> addFiles(directory, config, group),
+                Executors.newThreadPerTaskExecutor(
+                        Thread.ofPlatform().daemon().name("metadata-backup").factory()));
+    }
+
+    private static void addFiles(Path directory, MetadataConfig config, MetadataGroup group)
+            throws IOException {
+        Files.copy(config.ca(), directory.resolve(BackupFile.AUTHORITY));
+        Path authority = config.authority();
+        if (!authority.toString().isEmpty() && CertificateAuthority.exists(authority)) {
+            Files.copy(authority.resolve("ca.key"), directory.resolve(BackupFile.AUTHORITY_KEY));
+        }
+        Files.writeString(directory.resolve(BackupFile.SETTINGS), ConfigFile.portable(config));
+        MemberList.write(directory.resolve(BackupFile.MEMBERS), group.view().getMembersList());
+    }
+}

@@ -1,0 +1,39 @@
+package org.keelfs.metadata;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.backup.StoreRestorer;
+import org.keelfs.metadata.command.RestoreCommand;
+import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.namespace.Tables;
+import org.keelfs.security.capability.CapabilityKeys;
+
+/** The server's part of {@code keelfs metadata restore}. */
+public final class DatabaseRestorer implements StoreRestorer {
+    @Override
+    public long restore(Path directory, @Nullable Path survivor, Set<String> revoked)
+            throws IOException {
+        if (!RocksStore.exists(directory)) {
+            throw new IOException("it has no database");
+        }
+        try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+            store.verifyChecksums();
+            // SALVAGE
+            byte[] secret = store.read(Tables::secret);
+            if (secret == null) {
+                throw new IOException("its database is empty");
+            }
+            var next = ByteString.copyFrom(CapabilityKeys.renewed(secret, new SecureRandom()));
+            long untilMs =
+                    store.change(
+                            new RestoreCommand(revoked, next, System.currentTimeMillis())::apply);
+            store.sync();
+            return untilMs;
+        }
+    }
+}
