@@ -13,6 +13,8 @@
   <logger name="io.netty" level="WARN"/>
   <!-- A host without a network card is no fault. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
+  <!-- Ratis warns with a stack trace for each message that a dead member misses. -->
+  <logger name="org.apache.ratis" level="${KEELFS_RAFT_LOG_LEVEL:-ERROR}"/>
   <root level="${KEELFS_LOG_LEVEL:-${keelfs.log.level:-INFO}}">
     <appender-ref ref="STDERR"/>
     <appender-ref ref="RECENT"/>

@@ -53,6 +53,21 @@ public record RpcConfig(
                 replyBytesMax);
     }
 
+    /** A copy with another longest pause between attempts to connect. */
+    public RpcConfig withBackoffMaxMs(int ms) {
+        return new RpcConfig(
+                eventLoops,
+                connectTimeoutMs,
+                pingMs,
+                requestBytesMax,
+                incomingBytesMax,
+                incomingTotalBytesMax,
+                replyBytesMax,
+                incomingCallsMax,
+                backoffFirstMs,
+                ms);
+    }
+
     /** A copy with another time for connecting. */
     RpcConfig withConnectTimeoutMs(int ms) {
         return with(eventLoops, ms, pingMs, requestBytesMax, incomingBytesMax, replyBytesMax);

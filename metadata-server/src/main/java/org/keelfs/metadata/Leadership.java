@@ -2,58 +2,212 @@ package org.keelfs.metadata;
 
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.raft.MemberChanges;
+import org.keelfs.metadata.raft.RaftMember;
+import org.keelfs.metadata.raft.RatisLog;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
+import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RemoveMemberRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Runs the log of a metadata server, and a {@link ServerTerm} while the server leads. Thread-safe.
+ * Runs the log of a metadata server, and a {@link ServerTerm} while the server leads. A single
+ * server has a {@link LocalLog} and one term. It changes to Raft when a second server asks to join.
+ * Thread-safe. One thread begins and ends the terms.
  */
 final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Leadership.class);
+    private static final long TICK_MS = 100;
+
+    /** The services with their log. */
+    private record Serving(ServerTerm term, MetadataLog log) {
+        boolean takesCalls() {
+            return !(log instanceof RatisLog replicated) || replicated.isLeading();
+        }
+    }
+
+    private final ScheduledExecutorService thread =
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofPlatform().daemon().name("metadata-leadership").factory());
+    private final CompletableFuture<Void> removed = new CompletableFuture<>();
+    private final ServerParts parts;
     private final MetadataConfig config;
-    private final LocalLog local;
-    private final ServerTerm term;
-    private volatile int port;
+    private volatile @Nullable Serving serving;
+
+    /** Null on a single server. */
+    private volatile @Nullable Membership membership;
+
+    private volatile @Nullable RpcServer listener;
 
     Leadership(ServerParts parts) throws IOException {
+        this.parts = parts;
         this.config = parts.config();
-        this.port = config.port();
-        StartNote.requireMounted(config);
-        local =
-                LocalLog.open(
-                        StartNote.database(config),
-                        config.storeBudget(),
-                        ServerTerm::committer,
-                        parts.onFatal());
         try {
-            term = new ServerTerm(parts, local, this);
+            if (Membership.isWanted(config)) {
+                Membership member = new Membership(parts, host(), removed);
+                membership = member;
+                member.start();
+            } else {
+                begin(
+                        LocalLog.open(
+                                StartNote.database(config),
+                                config.storeBudget(),
+                                ServerTerm::committer,
+                                parts.onFatal()));
+            }
         } catch (IOException | RuntimeException e) {
-            local.close();
+            close();
             throw e;
         }
     }
 
     /** The port is open. */
     void onListening(RpcServer server) {
-        port = server.address().getPort();
+        listener = server;
+        var _ = thread.scheduleWithFixedDelay(this::supervise, 0, TICK_MS, TimeUnit.MILLISECONDS);
+    }
+
+    /** Completes when the group has removed this server. */
+    CompletableFuture<Void> removed() {
+        return removed;
+    }
+
+    /** Uses another certificate at the Raft port. */
+    void renew(TlsIdentity identity) throws IOException {
+        Membership member = membership;
+        if (member != null) {
+            member.renew(identity);
+        }
     }
 
     /** Runs a task behind those that the services have to do. */
     void whenIdle(Runnable task) {
-        term.execute(task);
+        later(
+                () -> {
+                    Serving now = serving;
+                    if (now == null) {
+                        task.run();
+                    } else {
+                        now.term.execute(task);
+                    }
+                });
+    }
+
+    private void later(Runnable task) {
+        try {
+            thread.execute(task);
+        } catch (RejectedExecutionException e) {
+            LOG.debug("A task is dropped: the server stops");
+        }
+    }
+
+    private RaftMember.Host host() {
+        return new RaftMember.Host(
+                self(),
+                config.dataDir(),
+                StartNote.database(config),
+                config.storeBudget(),
+                parts.disk()::isFull,
+                () -> later(this::supervise),
+                parts.onFatal());
+    }
+
+    private Membership.@Nullable Started started() {
+        Membership member = membership;
+        return member == null ? null : member.started();
+    }
+
+    private void supervise() {
+        Membership.Started started = started();
+        if (started == null || listener == null || thread.isShutdown()) {
+            return;
+        }
+        try {
+            started.raft().tick();
+            Serving now = serving;
+            if (now != null && now.log instanceof RatisLog log && log.hasEnded()) {
+                end();
+            }
+            RatisLog next =
+                    serving == null ? started.raft().beginTerm(ServerTerm::committer) : null;
+            if (next != null) {
+                lead(next);
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            parts.onFatal().accept(e);
+        }
+    }
+
+    private void lead(RatisLog log) throws IOException {
+        ServerTerm term;
+        try {
+            term = new ServerTerm(parts, log, this);
+        } catch (IOException | RuntimeException e) {
+            if (!log.hasEnded()) {
+                throw e;
+            }
+            LOG.debug("The term has ended during its start", e);
+            return;
+        }
+        serving = new Serving(term, log);
+        LOG.info("{} leads", config.name());
+        log.onEnd(
+                reason -> {
+                    term.halt();
+                    LOG.info("{} does not lead any more: {}", config.name(), reason);
+                    later(this::supervise);
+                });
+    }
+
+    private void begin(LocalLog log) throws IOException {
+        try {
+            serving = new Serving(new ServerTerm(parts, log, this), log);
+        } catch (IOException | RuntimeException e) {
+            log.close();
+            throw e;
+        }
+    }
+
+    /** Callers lose their connections, so that they reclaim what they hold at the next leader. */
+    private void end() {
+        Serving now = serving;
+        serving = null;
+        if (now == null) {
+            return;
+        }
+        now.term.close();
+        RpcServer port = listener;
+        if (port != null) {
+            port.disconnect();
+        }
+        now.log.close();
     }
 
     private MetadataMember self() {
+        RpcServer port = listener;
         return MetadataMember.newBuilder()
                 .setName(config.name())
                 .setHost(config.host())
-                .setPort(port)
+                .setPort(port == null ? config.port() : port.address().getPort())
                 .setRaftPort(config.raftPort())
                 .setJoinPort(config.joinPort())
                 .setDashboardPort(Math.max(0, config.dashboardPort()))
@@ -62,30 +216,104 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public FindLeaderReply view() {
-        return FindLeaderReply.newBuilder()
-                .addMembers(self())
-                .setLeader(config.name())
-                .setIncarnation(term == null ? 0 : term.incarnation())
-                .build();
+        var view = FindLeaderReply.newBuilder();
+        Membership.Started started = started();
+        if (started != null) {
+            RaftMember raft = started.raft();
+            view.addAllMembers(raft.members()).setGroup(raft.group()).setLeader(raft.leader());
+        } else if (membership == null) {
+            view.addMembers(self()).setLeader(config.name());
+        }
+        // Read last: a term that has ended meanwhile must not appear under a new group's id.
+        Serving now = serving;
+        if (now != null && now.takesCalls() && view.getMembersCount() > 0) {
+            view.setIncarnation(now.term.incarnation());
+        }
+        return view.build();
     }
 
     @Override
     public List<MemberStatus> status() {
-        return List.of(MemberStatus.newBuilder().setMember(self()).setLeader(true).build());
+        Membership.Started started = started();
+        if (started != null) {
+            return started.raft().status();
+        }
+        return List.of(
+                MemberStatus.newBuilder()
+                        .setMember(self())
+                        .setLeader(membership == null)
+                        .setDiskFull(parts.disk().isFull())
+                        .build());
     }
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        if (rpc.method() == RpcMethod.FIND_LEADER) {
+        Serving now = serving;
+        Membership.Started started = started();
+        RpcMethod method = rpc.method();
+        if (method == RpcMethod.FIND_LEADER) {
             rpc.reply(view());
+        } else if (now == null || !now.takesCalls()) {
+            rpc.fail(RpcStatus.NOT_LEADER, config.name() + " does not lead");
+        } else if (method != RpcMethod.ADD_MEMBER && method != RpcMethod.REMOVE_MEMBER) {
+            now.term.onRequest(rpc);
+        } else if (started != null) {
+            started.changes().onRequest(rpc);
+        } else if (method == RpcMethod.REMOVE_MEMBER) {
+            rpc.reply(
+                    MemberChanges.removeFromSingle(
+                            rpc.decode(RemoveMemberRequest.parser()).getName(), config.name()));
         } else {
-            term.onRequest(rpc);
+            String refusal =
+                    MemberChanges.refusal(
+                            rpc, rpc.decode(AddMemberRequest.parser()), List.of(self()));
+            if (refusal == null) {
+                later(() -> found(rpc));
+            } else {
+                rpc.reply(AddMemberReply.newBuilder().setRefused(refusal).build());
+            }
         }
     }
 
+    /** Changes from the local log to a group of one. The new server then asks again. */
+    private void found(RpcRequest rpc) {
+        if (membership != null || thread.isShutdown()) {
+            rpc.reply(AddMemberReply.getDefaultInstance());
+            return;
+        }
+        Membership member;
+        try {
+            member = new Membership(parts, host(), removed);
+        } catch (IOException | RuntimeException e) {
+            rpc.reply(
+                    AddMemberReply.newBuilder()
+                            .setRefused("the first server cannot begin a group: " + e.getMessage())
+                            .build());
+            return;
+        }
+        rpc.reply(AddMemberReply.getDefaultInstance());
+        LOG.info("{} begins a group of metadata servers", config.name());
+        try {
+            end();
+            membership = member;
+            member.found();
+        } catch (IOException | RuntimeException | Error e) {
+            parts.onFatal().accept(e);
+        }
+    }
+
+    /** A leader first hands the leadership over. */
     @Override
     public void close() {
-        term.close();
-        local.close();
+        thread.close();
+        end();
+        Membership member = membership;
+        Membership.Started started = started();
+        if (started != null) {
+            started.raft().handOver();
+        }
+        if (member != null) {
+            member.close();
+        }
     }
 }

@@ -47,6 +47,7 @@ public final class MetadataServer implements Daemon {
             Runtime.getRuntime().addShutdownHook(hook);
             DaemonProcess.onHangUp(server::renewCertificate);
             LOG.info("{} listens on {}", config.name(), server.address());
+            server.onRemoved(stop::countDown);
             DaemonProcess.ready();
             stop.await();
             LOG.info("{} stops", config.name());

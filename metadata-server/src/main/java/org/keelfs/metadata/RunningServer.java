@@ -43,7 +43,7 @@ public final class RunningServer implements AutoCloseable {
         this.config = config;
         try {
             TlsIdentity identity = readIdentity();
-            StartNote.requireMounted(config);
+            var _ = Membership.isWanted(config); // Refuses before anything is written.
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
             BackupParts.deleteCheckpoints(config);
@@ -74,7 +74,14 @@ public final class RunningServer implements AutoCloseable {
 
     /** Reads the certificate again, for new connections. */
     public void renewCertificate() throws IOException {
-        transport.renew(readIdentity());
+        TlsIdentity identity = readIdentity();
+        transport.renew(identity);
+        leadership.renew(identity);
+    }
+
+    /** Runs the action when the group has removed this server. The process then has to end. */
+    public void onRemoved(Runnable action) {
+        var _ = leadership.removed().thenRun(action);
     }
 
     private TlsIdentity readIdentity() {

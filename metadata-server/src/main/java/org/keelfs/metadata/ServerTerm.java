@@ -353,10 +353,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 parts.signing(),
                 parts.joins(),
                 config.joinPort(),
-                revoked -> {
-                    transport.revoke(revoked);
-                    StartNote.write(config, revoked);
-                });
+                revoked -> StartNote.refuse(config, transport, revoked));
     }
 
     /** Ticks end before the log is closed, because they read it. */

@@ -6,10 +6,12 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.namespace.RevocationRow;
+import org.keelfs.rpc.RpcTransport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,12 +43,26 @@ final class StartNote {
     }
 
     /**
-     * From now on the server refuses to start without its database. The note also has the
-     * revocations: a restored database lacks the latest ones until a node is heard.
+     * Refuses revoked certificates. From now on the server also refuses to start without its
+     * database. The note also has the revocations: a restored database lacks the latest ones until
+     * a node is heard.
      *
      * @param revoked for each name the {@link RevocationRow#untilMs}
      */
-    static void write(MetadataConfig config, Map<String, Long> revoked) {
+    static synchronized void refuse(
+            MetadataConfig config, RpcTransport transport, Map<String, Long> revoked) {
+        // A term and the follower's side of the same server both call, and either may be behind.
+        Map<String, Long> all = new TreeMap<>(revoked);
+        try {
+            revocations(config).forEach(row -> all.merge(row.name(), row.untilMs(), Math::max));
+        } catch (IOException e) {
+            LOG.warn("The earlier revocations cannot be read: {}", e.toString());
+        }
+        transport.revoke(all);
+        write(config, all);
+    }
+
+    private static void write(MetadataConfig config, Map<String, Long> revoked) {
         var text = new StringBuilder("This server does not start without its database.\n");
         revoked.forEach((name, ms) -> text.append("revoked %s %s\n".formatted(name, ms)));
         try {

@@ -17,7 +17,7 @@ import org.keelfs.rpc.RpcStatus;
  * budget until it is answered. Later answers are dropped. Thread-safe.
  */
 final class TermCalls implements RpcHandler, AutoCloseable {
-    private final Set<Call> open = ConcurrentHashMap.newKeySet();
+    private final Set<OpenCall> open = ConcurrentHashMap.newKeySet();
     private final RpcHandler service;
     private volatile boolean closed;
 
@@ -27,7 +27,7 @@ final class TermCalls implements RpcHandler, AutoCloseable {
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        var call = new Call(rpc);
+        var call = new OpenCall(rpc);
         open.add(call);
         if (closed) {
             call.fail(RpcStatus.NOT_LEADER, "this metadata server does not lead any more");
@@ -53,10 +53,10 @@ final class TermCalls implements RpcHandler, AutoCloseable {
                                 "this metadata server does not lead any more"));
     }
 
-    private final class Call implements RpcRequest {
+    private final class OpenCall implements RpcRequest {
         private final RpcRequest rpc;
 
-        Call(RpcRequest rpc) {
+        OpenCall(RpcRequest rpc) {
             this.rpc = rpc;
         }
 

@@ -19,7 +19,7 @@ import org.keelfs.tables.proto.Rows.RowChange;
  * The leader's side of the replicated log, for one term. Commands change rows in memory, above the
  * committed tables. The changes gather in a layer, and each layer becomes an entry. One entry is on
  * its way at a time. After a failed entry the driver throws the proposer away. Confined to its
- * driver's lock.
+ * driver's lock, except for the positions and {@link #isLeading}.
  */
 public final class Proposer {
     /** A leader takes calls for this long after it has sent an entry that was committed. */
@@ -58,12 +58,12 @@ public final class Proposer {
     private final long term;
     private final Overlay view;
     private final ArrayDeque<Layer> layers = new ArrayDeque<>();
-    private long appliedPosition;
-    private long committedPosition;
+    private volatile long appliedPosition;
+    private volatile long committedPosition;
     private long wantedPosition;
     private @Nullable LogEntry inFlight;
     private long sentNs;
-    private long leadsUntilNs;
+    private volatile long leadsUntilNs;
 
     /**
      * @param term of Raft

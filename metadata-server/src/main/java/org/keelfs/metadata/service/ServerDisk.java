@@ -41,7 +41,7 @@ public final class ServerDisk {
     }
 
     /** Whether mounts must answer ENOSPC for new names and attributes. */
-    boolean isFull() {
+    public boolean isFull() {
         return freeBytes() == 0;
     }
 

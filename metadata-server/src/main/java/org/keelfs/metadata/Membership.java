@@ -1,0 +1,288 @@
+package org.keelfs.metadata;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.config.ConfigException;
+import org.keelfs.metadata.raft.MemberChanges;
+import org.keelfs.metadata.raft.MemberFile;
+import org.keelfs.metadata.raft.RaftLink;
+import org.keelfs.metadata.raft.RaftMember;
+import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.namespace.RevocationRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.rpc.LeaderFinder;
+import org.keelfs.rpc.MemberList;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.AddMemberReply;
+import org.keelfs.wire.proto.MetadataProto.AddMemberRequest;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The life of a server in its group: it founds or joins the group, follows the revocations, and
+ * notices its removal. Thread-safe.
+ */
+final class Membership implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
+    private static final long STEP_MS = 250;
+    private static final long CALL_MS = 10_000;
+
+    /** A member that has had no leader for this long asks whether it is still a member. */
+    private static final long LEADERLESS_NS = 2_000_000_000L;
+
+    /** The parts of a server whose Raft runs. */
+    record Started(RaftMember raft, MemberChanges changes) {}
+
+    private final OpenParts open = new OpenParts();
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
+    private final ScheduledExecutorService thread =
+            Executors.newSingleThreadScheduledExecutor(
+                    Thread.ofPlatform().daemon().name("metadata-membership").factory());
+    private final ServerParts parts;
+    private final MetadataConfig config;
+    private final RaftMember.Host host;
+    private final RaftLink link;
+    private final CompletableFuture<Void> removed;
+    private volatile @Nullable Started started;
+    private @Nullable MemberFile file;
+    private Map<String, Long> revoked = Map.of();
+    private long ledNs = System.nanoTime();
+    private long appliedEntries;
+
+    /**
+     * Opens the Raft port, and changes no file.
+     *
+     * @param removed completed when the group has removed this server
+     * @throws IOException with a message of one line
+     */
+    Membership(ServerParts parts, RaftMember.Host host, CompletableFuture<Void> removed)
+            throws IOException {
+        this.parts = parts;
+        this.config = parts.config();
+        this.host = host;
+        this.removed = removed;
+        String unfit = MemberChanges.unfit(host.self());
+        if (unfit != null) {
+            throw new IOException(unfit);
+        }
+        link =
+                open.add(
+                        new RaftLink(
+                                parts.identity().get(),
+                                new InetSocketAddress(config.host(), config.raftPort())));
+    }
+
+    /**
+     * Whether the server is in a group or has to join one. Changes nothing.
+     *
+     * @throws IOException if the server must not start
+     */
+    static boolean isWanted(MetadataConfig config) throws IOException {
+        MemberFile file = MemberFile.read(config.dataDir());
+        if (file != null && file.stage() == MemberFile.Stage.REMOVED) {
+            throw new ConfigException(
+                    "%s was removed from the metadata servers. To add it again, move %s away and start it"
+                            .formatted(config.name(), config.dataDir()));
+        }
+        if (file != null) {
+            return true;
+        }
+        Path list = MemberList.fileBeside(config.cert());
+        if (MemberList.read(list).stream().allMatch(each -> each.getName().equals(config.name()))) {
+            StartNote.requireMounted(config);
+            return false;
+        }
+        if (RocksStore.exists(StartNote.database(config))) {
+            // As a single server it would serve old names beside the group.
+            throw new IOException(
+                    "%s names other metadata servers, but %s has no Raft log. To join them, move the directory away. If they are lost, run `keelfs metadata restore`"
+                            .formatted(list, config.dataDir()));
+        }
+        return true;
+    }
+
+    /** Makes a group of this single server. Its local log is closed. */
+    void found() throws IOException {
+        new MemberFile(
+                        MemberFile.newId(config.name()),
+                        UUID.randomUUID(),
+                        MemberFile.Stage.FOUNDING)
+                .write(config.dataDir());
+        start();
+    }
+
+    /** Starts Raft, or begins to join. */
+    void start() throws IOException {
+        file = MemberFile.read(config.dataDir());
+        refuse(StartNote.revocations(config));
+        if (file != null) {
+            startRaft(file);
+        }
+        // The finder also keeps the stored list of the members.
+        var leader =
+                open.add(
+                        new LeaderFinder(
+                                parts.transport(),
+                                config.host(),
+                                config.port(),
+                                config.cert(),
+                                task -> Thread.ofVirtual().start(task)));
+        var _ =
+                thread.scheduleWithFixedDelay(
+                        () -> step(leader), 0, STEP_MS, TimeUnit.MILLISECONDS);
+    }
+
+    private void startRaft(MemberFile member) throws IOException {
+        RaftMember raft = open.add(new RaftMember(host, member, link));
+        started = new Started(raft, open.add(new MemberChanges(raft)));
+    }
+
+    /** Null until the leader has named the group. */
+    @Nullable Started started() {
+        return started;
+    }
+
+    void renew(TlsIdentity identity) throws IOException {
+        link.transport().renew(identity);
+    }
+
+    private void step(RpcCaller leader) {
+        try {
+            MemberFile member = file;
+            Started running = started;
+            if (member == null || running == null || member.stage() == MemberFile.Stage.JOINING) {
+                join(leader, member);
+            } else {
+                watch(leader, member, running.raft);
+            }
+        } catch (RpcException e) {
+            if (file == null || file.stage() == MemberFile.Stage.JOINING) {
+                limited.say("unanswered", config.name() + " is no member yet: " + e.getMessage());
+            }
+        } catch (IOException | RuntimeException | Error e) {
+            if (!thread.isShutdown()) {
+                parts.onFatal().accept(e);
+            }
+        }
+    }
+
+    private void join(RpcCaller leader, @Nullable MemberFile member) throws IOException {
+        String id = member == null ? MemberFile.newId(config.name()) : member.id();
+        var request =
+                AddMemberRequest.newBuilder()
+                        .setMember(host.self())
+                        .setId(id)
+                        .setGroup(member == null ? "" : member.group().toString());
+        AddMemberReply reply =
+                call(leader, RpcMethod.ADD_MEMBER, request.build(), AddMemberReply.parser());
+        if (!reply.getRefused().isEmpty()) {
+            limited.say(
+                    reply.getRefused(),
+                    config.name() + " cannot become a member: " + reply.getRefused());
+        } else if (member != null && reply.getAdded()) {
+            store(member.at(MemberFile.Stage.MEMBER));
+            LOG.info("{} is a member", config.name());
+        } else if (member == null && !reply.getGroup().isEmpty()) {
+            var joining =
+                    new MemberFile(id, UUID.fromString(reply.getGroup()), MemberFile.Stage.JOINING);
+            store(joining);
+            startRaft(joining);
+        }
+    }
+
+    private void store(MemberFile next) throws IOException {
+        next.write(config.dataDir());
+        file = next;
+    }
+
+    private void watch(RpcCaller leader, MemberFile member, RaftMember raft) throws IOException {
+        if (member.stage() == MemberFile.Stage.FOUNDING && raft.hasSnapshot()) {
+            store(member.at(MemberFile.Stage.MEMBER));
+        }
+        refuse(raft.read(Tables::revocations));
+        // Even an idle leader commits entries.
+        if (raft.appliedEntries() != appliedEntries) {
+            appliedEntries = raft.appliedEntries();
+            ledNs = System.nanoTime();
+        }
+        if (raft.isRemoved()
+                || (System.nanoTime() - ledNs > LEADERLESS_NS && isLeftOut(leader, raft))) {
+            store(member.at(MemberFile.Stage.REMOVED));
+            LOG.info("{} was removed from the metadata servers", config.name());
+            thread.shutdown();
+            removed.complete(null);
+        }
+    }
+
+    /** Raft does not always tell a removed member: the leader just stops talking to it. */
+    private boolean isLeftOut(RpcCaller leader, RaftMember raft) {
+        FindLeaderReply view =
+                call(
+                        leader,
+                        RpcMethod.FIND_LEADER,
+                        FindLeaderRequest.getDefaultInstance(),
+                        FindLeaderReply.parser());
+        return view.getIncarnation() != 0
+                && view.getGroup().equals(raft.group())
+                && !view.getMembersList().contains(host.self());
+    }
+
+    /** The revocations of the log hold on followers too, and at the Raft port. */
+    private void refuse(List<RevocationRow> rows) {
+        Map<String, Long> all = new HashMap<>(revoked);
+        rows.forEach(row -> all.merge(row.name(), row.untilMs(), Math::max));
+        if (!all.equals(revoked)) {
+            revoked = all;
+            link.transport().revoke(all);
+            StartNote.refuse(config, parts.transport(), all);
+        }
+    }
+
+    private static <M extends MessageLite> M call(
+            RpcCaller leader, RpcMethod method, MessageLite request, Parser<M> parser) {
+        RpcReply reply;
+        try {
+            reply = leader.call(method, request, CALL_MS).get();
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof RpcException cause
+                    ? cause
+                    : new RpcException(RpcStatus.FAILED, e.toString());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new RpcException(RpcStatus.CANCELLED, "the server stops");
+        }
+        try {
+            return reply.decode(parser);
+        } finally {
+            reply.release();
+        }
+    }
+
+    @Override
+    public void close() {
+        var _ = thread.shutdownNow();
+        thread.close();
+        open.close();
+    }
+}

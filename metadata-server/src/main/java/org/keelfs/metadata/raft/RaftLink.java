@@ -1,0 +1,261 @@
+package org.keelfs.metadata.raft;
+
+import com.google.protobuf.UnsafeByteOperations;
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.net.InetSocketAddress;
+import java.util.Collection;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionReplyProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.rpc.RpcType;
+import org.apache.ratis.server.RaftServerRpc;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcServer;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RaftReply;
+import org.keelfs.wire.proto.MetadataProto.RaftRequest;
+
+/**
+ * The transport of Ratis: mutual TLS between the Raft ports of metadata servers. It has an event
+ * loop of its own, because commands run on the loops of the other port and may wait for a commit.
+ * Thread-safe. Calls block.
+ */
+public final class RaftLink implements RaftServerRpc {
+    private static final long CALL_MS = 3_000;
+
+    /** The receiver syncs the whole snapshot before it answers the last part. */
+    private static final long SNAPSHOT_CALL_MS = 60_000;
+
+    /** A restarted member hears of the leader within this time. */
+    private static final int BACKOFF_MAX_MS = 250;
+
+    /** The receiver of a snapshot has this long for the entries that follow the snapshot. */
+    private static final long CATCH_UP_NS = 10_000_000_000L;
+
+    /**
+     * The last answer of a follower.
+     *
+     * @param index of the last entry that it has confirmed
+     */
+    record Heard(long atNs, long index, boolean diskFull) {}
+
+    private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
+    private final Map<String, RpcClient> clients = new ConcurrentHashMap<>();
+    private final Map<RaftPeerId, Heard> heard = new ConcurrentHashMap<>();
+    private final RpcTransport transport;
+    private final RpcServer listener;
+    private volatile @Nullable RaftPort port;
+    private volatile long snapshotSentNs = System.nanoTime() - CATCH_UP_NS;
+    private volatile boolean removed;
+
+    /**
+     * Opens the port. It answers when a {@link RaftMember} runs.
+     *
+     * @throws IOException with a message of one line
+     */
+    public RaftLink(TlsIdentity identity, InetSocketAddress address) throws IOException {
+        transport =
+                new RpcTransport(
+                        identity,
+                        RpcConfig.DEFAULT.withEventLoops(1).withBackoffMaxMs(BACKOFF_MAX_MS));
+        try {
+            listener = transport.listen(address, RpcAuthority.RAFT_PORT, this::onRequest);
+        } catch (IOException | RuntimeException e) {
+            transport.close();
+            throw e;
+        }
+    }
+
+    /** For the renewal of the certificate, and for revocations. */
+    public RpcTransport transport() {
+        return transport;
+    }
+
+    private void onRequest(RpcRequest rpc) {
+        RaftPort open = port;
+        if (open == null) {
+            rpc.fail(RpcStatus.BUSY, "this metadata server starts");
+        } else {
+            open.onRequest(rpc);
+        }
+    }
+
+    void serve(RaftPort started) {
+        port = started;
+    }
+
+    @Nullable Heard heard(RaftPeerId peer) {
+        return heard.get(peer);
+    }
+
+    /** Whether a follower gets a snapshot. A new snapshot would delete what it needs. */
+    boolean isSendingSnapshot() {
+        return System.nanoTime() - snapshotSentNs < CATCH_UP_NS;
+    }
+
+    /** Whether a leader has answered that this server is no member any more. */
+    boolean isRemoved() {
+        return removed;
+    }
+
+    @Override
+    public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
+            throws IOException {
+        RaftRpcRequestProto header = request.getServerRequest();
+        RaftReply answer = call(RaftRequest.Kind.APPEND_ENTRIES, header, request, CALL_MS);
+        var reply = AppendEntriesReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
+        boolean taken = reply.getResult() == AppendResult.SUCCESS;
+        onHeard(
+                header,
+                answer,
+                taken ? request.getPreviousLog().getIndex() + request.getEntriesCount() : 0);
+        return reply;
+    }
+
+    @Override
+    public InstallSnapshotReplyProto installSnapshot(InstallSnapshotRequestProto request)
+            throws IOException {
+        RaftRpcRequestProto header = request.getServerRequest();
+        RaftReply answer;
+        try {
+            answer = call(RaftRequest.Kind.INSTALL_SNAPSHOT, header, request, SNAPSHOT_CALL_MS);
+        } catch (IOException e) {
+            // Ratis repeats a snapshot without a pause, also for a dead follower.
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(BACKOFF_MAX_MS));
+            throw e;
+        }
+        snapshotSentNs = System.nanoTime();
+        onHeard(header, answer, 0);
+        return InstallSnapshotReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
+    }
+
+    private void onHeard(RaftRpcRequestProto header, RaftReply answer, long index) {
+        heard.merge(
+                RaftPeerId.valueOf(header.getReplyId()),
+                new Heard(System.nanoTime(), index, answer.getDiskFull()),
+                (old, now) -> new Heard(now.atNs, Math.max(old.index, now.index), now.diskFull));
+    }
+
+    @Override
+    public RequestVoteReplyProto requestVote(RequestVoteRequestProto request) throws IOException {
+        RaftPort open = port;
+        if (open == null) {
+            throw new IOException("this metadata server starts");
+        }
+        open.syncVote(); // A candidate has voted for itself.
+        RaftReply answer =
+                call(RaftRequest.Kind.REQUEST_VOTE, request.getServerRequest(), request, CALL_MS);
+        var reply = RequestVoteReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
+        if (reply.getShouldShutdown()) {
+            removed = true;
+        }
+        return reply;
+    }
+
+    @Override
+    public StartLeaderElectionReplyProto startLeaderElection(
+            StartLeaderElectionRequestProto request) throws IOException {
+        RaftReply answer =
+                call(RaftRequest.Kind.START_ELECTION, request.getServerRequest(), request, CALL_MS);
+        return StartLeaderElectionReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
+    }
+
+    private RaftReply call(
+            RaftRequest.Kind kind, RaftRpcRequestProto header, MessageLite message, long timeoutMs)
+            throws IOException {
+        RaftPeer peer = peers.get(RaftPeerId.valueOf(header.getReplyId()));
+        if (peer == null) {
+            throw new IOException("no address of " + header.getReplyId().toStringUtf8());
+        }
+        var request =
+                RaftRequest.newBuilder()
+                        .setKind(kind)
+                        .setMessage(UnsafeByteOperations.unsafeWrap(message.toByteArray()))
+                        .build();
+        try {
+            return clients.computeIfAbsent(peer.getAddress(), _ -> connect(peer))
+                    .call(RpcMethod.RAFT, request, timeoutMs)
+                    .thenApply(RaftLink::decode)
+                    .get();
+        } catch (ExecutionException | RejectedExecutionException e) {
+            throw new IOException(peer.getId() + " did not answer", e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the call to " + peer.getId() + " was interrupted");
+        }
+    }
+
+    private RpcClient connect(RaftPeer peer) {
+        MetadataMember member = RaftPeers.member(peer);
+        return transport.connect(member.getHost(), member.getRaftPort(), Role.METADATA, 1);
+    }
+
+    private static RaftReply decode(RpcReply reply) {
+        try {
+            return reply.decode(RaftReply.parser());
+        } finally {
+            reply.release();
+        }
+    }
+
+    @Override
+    public void addRaftPeers(Collection<RaftPeer> more) {
+        more.forEach(peer -> peers.put(peer.getId(), peer));
+    }
+
+    @Override
+    public void handleException(RaftPeerId peer, Exception failure, boolean reconnect) {
+        // A client connects again by itself.
+    }
+
+    @Override
+    public RpcType getRpcType() {
+        return new RaftRpcType();
+    }
+
+    @Override
+    public InetSocketAddress getInetSocketAddress() {
+        return listener.address();
+    }
+
+    @Override
+    public void start() {
+        // The port is open already: a busy port has to show before anything is changed.
+    }
+
+    @Override
+    public void close() {
+        RaftPort open = port;
+        if (open != null) {
+            open.close();
+        }
+        transport.close();
+    }
+}

@@ -1,0 +1,463 @@
+package org.keelfs.metadata.raft;
+
+import java.io.IOException;
+import java.io.InterruptedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.protocol.ClientId;
+import org.apache.ratis.protocol.Message;
+import org.apache.ratis.protocol.RaftClientReply;
+import org.apache.ratis.protocol.RaftClientRequest;
+import org.apache.ratis.protocol.RaftGroup;
+import org.apache.ratis.protocol.RaftGroupId;
+import org.apache.ratis.protocol.RaftPeer;
+import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.SnapshotManagementRequest;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
+import org.apache.ratis.server.DivisionInfo;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.server.storage.RaftStorage.StartupOption;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.config.Quantity;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.namespace.Tables;
+import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** One server's part in its Raft group: Ratis and the database. Thread-safe. */
+public final class RaftMember implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(RaftMember.class);
+
+    /** A leader steps down when an entry takes longer: its own slow disk stops every commit. */
+    private static final long ENTRY_MS = 5_000;
+
+    private static final long TRANSFER_MS = 2_000;
+
+    static final long SNAPSHOT_MS = 30_000;
+
+    /** A follower answers several times within this time. */
+    private static final long ALIVE_MS = 2_000;
+
+    /** A follower with a longer lag does not get the leadership, entries. */
+    private static final long SUCCESSOR_LAG_MAX = 16;
+
+    /** The synced database proves to the next start how far the log must reach. */
+    private static final long SYNC_STORE_NS = 5_000_000_000L;
+
+    /**
+     * What a member needs of its server.
+     *
+     * @param self with the ports of this start
+     * @param onRoleChanged must not block
+     * @param onFatal called for a failure that the server cannot survive
+     */
+    public record Host(
+            MetadataMember self,
+            Path dataDir,
+            Path database,
+            StoreBudget budget,
+            BooleanSupplier isDiskFull,
+            Runnable onRoleChanged,
+            Consumer<Throwable> onFatal) {}
+
+    private final ClientId client = ClientId.randomId();
+    private final AtomicLong calls = new AtomicLong();
+    private final Host host;
+    private final RaftLink link;
+    private final RaftGroupId group;
+    private final CommittedStore store;
+    private final TableMachine machine;
+    private final RaftServer server;
+    private final RaftServer.Division division;
+    private volatile @Nullable RatisLog log;
+    private volatile long electedNs = System.nanoTime();
+    private volatile boolean closed;
+    private long usedTerm = -1;
+    private long storeSyncedNs = System.nanoTime();
+
+    /**
+     * Opens the database and starts Ratis.
+     *
+     * @param link is closed with this member
+     * @throws IOException with a message of one line
+     */
+    public RaftMember(Host host, MemberFile file, RaftLink link) throws IOException {
+        this.host = host;
+        this.link = link;
+        this.group = RaftGroupId.valueOf(file.group());
+        Path storage = file.storage(host.dataDir());
+        store = new CommittedStore(host.database(), host.budget());
+        try {
+            requireWholeLog(file, storage);
+            machine = new TableMachine(store, storage, new MachineEvents());
+            server = build(file, storage);
+        } catch (IOException | RuntimeException e) {
+            store.close();
+            throw e;
+        }
+        try {
+            server.start();
+            division = server.getDivision(group);
+            requireSameAddress();
+        } catch (IOException | RuntimeException e) {
+            close();
+            throw e instanceof CompletionException
+                    ? damaged(String.valueOf(e.getCause()))
+                    : new IOException(e.getMessage(), e);
+        }
+        link.serve(new RaftPort(server, storage, host.isDiskFull()));
+    }
+
+    /** A member that has lost confirmed entries could elect a leader that lacks them too. */
+    private void requireWholeLog(MemberFile file, Path storage) throws IOException {
+        if (file.stage() == MemberFile.Stage.FOUNDING) {
+            return;
+        }
+        RaftSnapshot snapshot = RaftSnapshot.latest(storage);
+        if (snapshot == null && file.stage() == MemberFile.Stage.MEMBER) {
+            throw damaged("its snapshot is missing");
+        }
+        long last = RaftSalvage.lastPosition(storage, snapshot);
+        if (last < store.position()) {
+            throw damaged(
+                    "it ends at record %d, but the database has %d"
+                            .formatted(last, store.position()));
+        }
+    }
+
+    private IOException damaged(String how) {
+        return new IOException(
+                "the Raft log in %s is damaged (%s). If the other metadata servers run: `keelfs metadata remove %s`, move %s away, and start this server again"
+                        .formatted(
+                                MemberFile.directory(host.dataDir()),
+                                how,
+                                host.self().getName(),
+                                host.dataDir()));
+    }
+
+    private RaftServer build(MemberFile file, Path storage) throws IOException {
+        var parameters = new Parameters();
+        parameters.put(RaftRpcType.LINK, link, RaftLink.class);
+        // The log names the members. A founder's log may be empty still.
+        List<RaftPeer> first =
+                file.stage() == MemberFile.Stage.FOUNDING
+                        ? List.of(RaftPeers.peer(file.id(), host.self()))
+                        : List.of();
+        return RaftServer.newBuilder()
+                .setServerId(RaftPeerId.valueOf(file.id()))
+                .setGroup(RaftGroup.valueOf(group, first))
+                .setOption(Files.exists(storage) ? StartupOption.RECOVER : StartupOption.FORMAT)
+                .setProperties(RaftSettings.of(MemberFile.directory(host.dataDir())))
+                .setParameters(parameters)
+                .setStateMachine(machine)
+                .build();
+    }
+
+    private void requireSameAddress() throws IOException {
+        RaftPeer own = division.getRaftConf().getPeer(server.getId());
+        if (own == null) {
+            return;
+        }
+        MetadataMember known = RaftPeers.member(own);
+        if (!known.equals(host.self())) {
+            throw new IOException(
+                    "the group knows this server as %s with host %s, port %d, raft-port %d, join-port %d and dashboard-port %d. Set these again, or remove the server and add it anew"
+                            .formatted(
+                                    known.getName(),
+                                    known.getHost(),
+                                    known.getPort(),
+                                    known.getRaftPort(),
+                                    known.getJoinPort(),
+                                    known.getDashboardPort()));
+        }
+    }
+
+    private final class MachineEvents implements TableMachine.Events {
+        @Override
+        public void beforeChange(long term) {
+            RatisLog own = log;
+            if (own != null && own.term() != term && !own.hasEnded()) {
+                own.end("another server leads");
+            }
+        }
+
+        @Override
+        public void onRoleChanged() {
+            host.onRoleChanged().run();
+        }
+
+        @Override
+        public void onFailure(Throwable cause) {
+            if (!closed) {
+                host.onFatal().accept(cause);
+            }
+        }
+
+        @Override
+        public boolean isSnapshotInUse() {
+            return link.isSendingSnapshot();
+        }
+    }
+
+    /** The random id of the group. */
+    public String group() {
+        return group.getUuid().toString();
+    }
+
+    /** By name. During a change these are the old and the new members. */
+    List<RaftPeer> peers() {
+        return division.getRaftConf().getAllPeers().stream()
+                .sorted(Comparator.comparing(RaftPeers::name))
+                .toList();
+    }
+
+    /** The members, by name. */
+    public List<MetadataMember> members() {
+        return peers().stream().map(RaftPeers::member).toList();
+    }
+
+    /** Name of the leader as far as Raft knows, or an empty text. */
+    public String leader() {
+        RaftPeerId leader = division.getInfo().getLeaderId();
+        return leader == null ? "" : MemberFile.nameOf(leader.toString());
+    }
+
+    /** The members as a leader sees them. */
+    public List<MemberStatus> status() {
+        return peers().stream().map(this::status).toList();
+    }
+
+    MemberStatus status(RaftPeer peer) {
+        var status = MemberStatus.newBuilder().setMember(RaftPeers.member(peer));
+        if (isSelf(peer)) {
+            return status.setLeader(division.getInfo().isLeader())
+                    .setDiskFull(host.isDiskFull().getAsBoolean())
+                    .build();
+        }
+        RaftLink.Heard heard = link.heard(peer.getId());
+        long nowNs = System.nanoTime();
+        long silentNs =
+                Math.min(nowNs - electedNs, heard == null ? Long.MAX_VALUE : nowNs - heard.atNs());
+        long lag =
+                division.getRaftLog().getLastCommittedIndex() - (heard == null ? 0 : heard.index());
+        return status.setSilentMs(TimeUnit.NANOSECONDS.toMillis(Math.max(0, silentNs)))
+                .setLagEntries(Math.max(0, lag))
+                .setDiskFull(heard != null && heard.diskFull())
+                .build();
+    }
+
+    boolean isSelf(RaftPeer peer) {
+        return peer.getId().equals(server.getId());
+    }
+
+    /** Whether the member is this server, or has just answered it. */
+    boolean isAlive(RaftPeer peer) {
+        RaftLink.Heard heard = link.heard(peer.getId());
+        return isSelf(peer)
+                || (heard != null
+                        && System.nanoTime() - heard.atNs()
+                                < TimeUnit.MILLISECONDS.toNanos(ALIVE_MS));
+    }
+
+    /** Reads the committed tables, also on a follower. */
+    public <T> T read(Function<Tables, T> reader) {
+        return store.use(open -> open.read(reader));
+    }
+
+    /** Index of the last applied entry. */
+    public long appliedEntries() {
+        return division.getInfo().getLastAppliedIndex();
+    }
+
+    /** Whether a snapshot has the rows from before the first entry. */
+    public boolean hasSnapshot() {
+        return machine.getLatestSnapshot() != null;
+    }
+
+    /** Whether a leader has answered that this server is no member any more. */
+    public boolean isRemoved() {
+        return link.isRemoved();
+    }
+
+    /**
+     * Begins a log if this server has been elected. One thread calls this method and {@link #tick}.
+     *
+     * @param threads makes the one thread of the log
+     * @return null if this server does not lead
+     */
+    public @Nullable RatisLog beginTerm(ThreadFactory threads) {
+        long term = division.getInfo().getCurrentTerm();
+        if (!division.getInfo().isLeaderReady()) {
+            return null;
+        }
+        if (term == usedTerm) {
+            // An entry of the ended log may still be committed in this term.
+            transferTo(null);
+            return null;
+        }
+        usedTerm = term;
+        electedNs = System.nanoTime();
+        try {
+            // The store has all entries of earlier terms when this entry is applied.
+            commit(LogEntry.newBuilder().setTerm(term).build());
+        } catch (IOException e) {
+            LOG.info("The election in term {} has come to nothing: {}", term, e.getMessage());
+            return null;
+        }
+        var begun = new RatisLog(term, store, this::commit, threads, host.onFatal());
+        log = begun;
+        begun.start();
+        if (division.getInfo().getCurrentTerm() != term) {
+            begun.end("another server leads"); // Its entries came before this log was known.
+        }
+        return begun;
+    }
+
+    private void commit(LogEntry entry) throws IOException {
+        var bytes =
+                org.apache.ratis.thirdparty.com.google.protobuf.UnsafeByteOperations.unsafeWrap(
+                        entry.toByteArray());
+        var request =
+                RaftClientRequest.newBuilder()
+                        .setClientId(client)
+                        .setServerId(server.getId())
+                        .setGroupId(group)
+                        .setCallId(calls.incrementAndGet())
+                        .setMessage(Message.valueOf(bytes))
+                        .setType(RaftClientRequest.writeRequestType())
+                        .build();
+        if (!TableMachine.counts(
+                await(server.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
+            throw new IOException("its term is over");
+        }
+    }
+
+    /** The reply if it is a success. */
+    static RaftClientReply await(CompletableFuture<RaftClientReply> call, long timeoutMs)
+            throws IOException {
+        RaftClientReply reply;
+        try {
+            reply = call.get(timeoutMs, TimeUnit.MILLISECONDS);
+        } catch (TimeoutException e) {
+            throw new IOException(
+                    "the group has not answered for " + Quantity.TIME.format(timeoutMs), e);
+        } catch (ExecutionException e) {
+            throw new IOException(String.valueOf(e.getCause()), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new InterruptedIOException("the server stops");
+        }
+        if (!reply.isSuccess()) {
+            throw new IOException("Raft has ended its leadership", reply.getException());
+        }
+        return reply;
+    }
+
+    /** Does what is due, about ten times a second. */
+    public void tick() throws IOException {
+        DivisionInfo info = division.getInfo();
+        if (!info.isAlive() && !link.isRemoved()) {
+            throw new IOException("Raft has stopped");
+        }
+        RatisLog own = log;
+        if (own != null && !own.hasEnded()) {
+            if (!info.isLeader() || info.getCurrentTerm() != own.term()) {
+                own.end("Raft has ended its leadership");
+            } else if (host.isDiskFull().getAsBoolean() && successor(false) != null) {
+                LOG.warn("The disk of this server is full, so another server is to lead");
+                handOver();
+            }
+        }
+        if (machine.isSnapshotDue()) {
+            var _ = snapshot();
+        }
+        if (System.nanoTime() - storeSyncedNs >= SYNC_STORE_NS) {
+            store.sync();
+            storeSyncedNs = System.nanoTime();
+        }
+    }
+
+    CompletableFuture<RaftClientReply> snapshot() throws IOException {
+        var request =
+                SnapshotManagementRequest.newCreate(
+                        client, server.getId(), group, calls.incrementAndGet(), SNAPSHOT_MS, 1);
+        return server.snapshotManagementAsync(request);
+    }
+
+    CompletableFuture<RaftClientReply> setMembers(List<RaftPeer> peers) throws IOException {
+        return server.setConfigurationAsync(
+                new SetConfigurationRequest(
+                        client, server.getId(), group, calls.incrementAndGet(), peers));
+    }
+
+    /** The follower that can lead at once, or null. */
+    private @Nullable RaftPeer successor(boolean mayBeFull) {
+        return peers().stream()
+                .filter(peer -> !isSelf(peer) && isAlive(peer))
+                .map(peer -> Map.entry(peer, status(peer)))
+                .filter(
+                        each ->
+                                each.getValue().getLagEntries() <= SUCCESSOR_LAG_MAX
+                                        && (mayBeFull || !each.getValue().getDiskFull()))
+                .min(Comparator.comparing(each -> each.getValue().getSilentMs()))
+                .map(Map.Entry::getKey)
+                .orElse(null);
+    }
+
+    /** Ends this server's log. A follower leads next, without the wait for an election timeout. */
+    public void handOver() {
+        RaftPeer roomy = successor(false);
+        RaftPeer next = roomy == null ? successor(true) : roomy;
+        RatisLog own = log;
+        if (own != null) {
+            own.close();
+        }
+        if (next != null && division.getInfo().isLeader()) {
+            transferTo(next.getId());
+        }
+    }
+
+    /**
+     * @param next null: this server only steps down
+     */
+    private void transferTo(@Nullable RaftPeerId next) {
+        var request =
+                new TransferLeadershipRequest(
+                        client, server.getId(), group, calls.incrementAndGet(), next, TRANSFER_MS);
+        try {
+            var _ = await(server.transferLeadershipAsync(request), TRANSFER_MS);
+        } catch (IOException e) {
+            LOG.debug("The leadership was not handed over", e);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        closed = true;
+        RatisLog own = log;
+        if (own != null) {
+            own.end("it stops");
+        }
+        try (store) {
+            server.close();
+        }
+    }
+}

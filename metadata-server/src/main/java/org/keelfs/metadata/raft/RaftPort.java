@@ -1,0 +1,143 @@
+package org.keelfs.metadata.raft;
+
+import com.google.protobuf.UnsafeByteOperations;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Path;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.BooleanSupplier;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
+import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
+import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
+import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
+import org.apache.ratis.server.RaftServer;
+import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.RaftReply;
+import org.keelfs.wire.proto.MetadataProto.RaftRequest;
+
+/** Passes the messages of other members to Ratis. Thread-safe. */
+final class RaftPort implements RpcHandler, AutoCloseable {
+    /** Entries and snapshots keep their order. A vote does not wait for their disk. */
+    private final ExecutorService entries = thread("raft-entries");
+
+    private final ExecutorService votes = thread("raft-votes");
+    private final RaftServer server;
+    private final Path storage;
+    private final BooleanSupplier isDiskFull;
+    private volatile long syncedTerm = -1;
+
+    /**
+     * @param storage Ratis' directory of the group
+     */
+    RaftPort(RaftServer server, Path storage, BooleanSupplier isDiskFull) {
+        this.server = server;
+        this.storage = storage;
+        this.isDiskFull = isDiskFull;
+    }
+
+    private static ExecutorService thread(String name) {
+        return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
+    }
+
+    @Override
+    public void onRequest(RpcRequest rpc) {
+        RaftRequest request = rpc.decode(RaftRequest.parser());
+        boolean ordered =
+                request.getKind() == RaftRequest.Kind.APPEND_ENTRIES
+                        || request.getKind() == RaftRequest.Kind.INSTALL_SNAPSHOT;
+        try {
+            (ordered ? entries : votes).execute(() -> answer(rpc, request));
+        } catch (RejectedExecutionException e) {
+            rpc.fail(RpcStatus.UNREACHABLE, "this metadata server stops");
+        }
+    }
+
+    private void answer(RpcRequest rpc, RaftRequest request) {
+        try {
+            if (rpc.isCancelled()) {
+                throw new IOException("the caller has left");
+            }
+            byte[] reply = handle(rpc, request).toByteArray();
+            rpc.reply(
+                    RaftReply.newBuilder()
+                            .setMessage(UnsafeByteOperations.unsafeWrap(reply))
+                            .setDiskFull(isDiskFull.getAsBoolean())
+                            .build());
+        } catch (IOException | RuntimeException e) {
+            rpc.fail(RpcStatus.FAILED, e.getClass().getSimpleName());
+        }
+    }
+
+    private MessageLite handle(RpcRequest rpc, RaftRequest request) throws IOException {
+        ByteBuffer bytes = request.getMessage().asReadOnlyByteBuffer();
+        return switch (request.getKind()) {
+            case APPEND_ENTRIES -> {
+                var message = AppendEntriesRequestProto.parseFrom(bytes);
+                check(rpc, message.getServerRequest());
+                AppendEntriesReplyProto reply = server.appendEntries(message);
+                syncTerm(reply.getTerm());
+                yield reply;
+            }
+            case REQUEST_VOTE -> {
+                var message = RequestVoteRequestProto.parseFrom(bytes);
+                check(rpc, message.getServerRequest());
+                RequestVoteReplyProto reply = server.requestVote(message);
+                syncVote();
+                yield reply;
+            }
+            case INSTALL_SNAPSHOT -> {
+                var message = InstallSnapshotRequestProto.parseFrom(bytes);
+                check(rpc, message.getServerRequest());
+                InstallSnapshotReplyProto reply = server.installSnapshot(message);
+                if (message.getSnapshotChunk().getDone()) {
+                    AtomicFile.fsync(storage);
+                    syncVote();
+                }
+                yield reply;
+            }
+            case START_ELECTION -> {
+                var message = StartLeaderElectionRequestProto.parseFrom(bytes);
+                check(rpc, message.getServerRequest());
+                yield server.startLeaderElection(message);
+            }
+            case UNRECOGNIZED -> throw new IOException("unknown message");
+        };
+    }
+
+    /** A new member at the address of an old one must not answer for the old one. */
+    private void check(RpcRequest rpc, RaftRpcRequestProto header) throws IOException {
+        String sender = MemberFile.nameOf(header.getRequestorId().toStringUtf8());
+        if (!sender.equals(rpc.peer().commonName())
+                || !header.getReplyId().equals(server.getId().toByteString())) {
+            throw new IOException("the message is from or for another member");
+        }
+    }
+
+    private void syncTerm(long term) throws IOException {
+        if (term != syncedTerm) {
+            syncVote();
+            syncedTerm = term;
+        }
+    }
+
+    /** Ratis renames the file with its term and vote, but does not sync the directory. */
+    void syncVote() throws IOException {
+        AtomicFile.fsync(storage.resolve("current"));
+    }
+
+    @Override
+    public void close() {
+        entries.shutdown();
+        votes.shutdown();
+    }
+}
