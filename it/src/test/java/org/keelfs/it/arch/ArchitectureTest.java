@@ -401,8 +401,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void ratisStaysInTheMetadataLog() {
-            only("org.apache.ratis..", "metadata.log..");
+        void ratisStaysInItsPackage() {
+            only("org.apache.ratis..", "metadata.raft..");
         }
 
         @Test

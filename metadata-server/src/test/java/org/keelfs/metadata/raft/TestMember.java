@@ -1,0 +1,155 @@
+package org.keelfs.metadata.raft;
+
+import static org.awaitility.Awaitility.await;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
+import org.apache.ratis.protocol.RaftPeer;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.Role;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+
+/** A member of a Raft group in this process, with its real transport and files. */
+final class TestMember implements AutoCloseable {
+    final Path directory;
+    private final TlsIdentity identity;
+    private final MetadataMember self;
+    private final Consumer<Throwable> onFatal;
+    private MemberFile file;
+    private RaftMember raft;
+
+    TestMember(
+            CertificateAuthority authority,
+            String name,
+            Path directory,
+            Consumer<Throwable> onFatal)
+            throws IOException {
+        this.directory = directory;
+        this.onFatal = onFatal;
+        identity = authority.issue(name, Role.METADATA, List.of());
+        self =
+                MetadataMember.newBuilder()
+                        .setName(name)
+                        .setHost("127.0.0.1")
+                        .setPort(1)
+                        .setRaftPort(freePort())
+                        .build();
+    }
+
+    /**
+     * Below the ports that the kernel gives to connections: a stopped member gets its port back.
+     */
+    private static int freePort() {
+        while (true) {
+            int port = ThreadLocalRandom.current().nextInt(10_000, 20_000);
+            try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+                return port;
+            } catch (IOException e) {
+                continue;
+            }
+        }
+    }
+
+    RaftMember raft() {
+        return raft;
+    }
+
+    Path storage() {
+        return file.storage(directory);
+    }
+
+    /** Makes a group of one, and returns its log. */
+    RatisLog found() throws IOException {
+        store(
+                new MemberFile(
+                        MemberFile.newId(self.getName()),
+                        UUID.randomUUID(),
+                        MemberFile.Stage.FOUNDING));
+        start();
+        return awaitLeader(this).getValue();
+    }
+
+    /** Starts another member, and adds it to this leader's group. */
+    void add(TestMember other) throws IOException {
+        other.store(
+                new MemberFile(
+                        MemberFile.newId(other.self.getName()),
+                        file.group(),
+                        MemberFile.Stage.JOINING));
+        other.start();
+        snapshot();
+        List<RaftPeer> peers = new ArrayList<>(raft.peers());
+        peers.add(RaftPeers.peer(other.file.id(), other.self));
+        RaftMember.await(raft.setMembers(peers), RaftMember.SNAPSHOT_MS);
+        store(file.at(MemberFile.Stage.MEMBER));
+        other.store(other.file.at(MemberFile.Stage.MEMBER));
+    }
+
+    void snapshot() throws IOException {
+        RaftMember.await(raft.snapshot(), RaftMember.SNAPSHOT_MS);
+    }
+
+    private void store(MemberFile next) throws IOException {
+        file = next;
+        file.write(directory);
+    }
+
+    void start() throws IOException {
+        var link =
+                new RaftLink(identity, new InetSocketAddress(self.getHost(), self.getRaftPort()));
+        var host =
+                new RaftMember.Host(
+                        self,
+                        directory,
+                        directory.resolve("store"),
+                        StoreBudget.SMALL,
+                        () -> false,
+                        () -> {},
+                        onFatal);
+        try {
+            raft = new RaftMember(host, file, link);
+        } catch (IOException e) {
+            link.close();
+            throw e;
+        }
+    }
+
+    /** The first of these members that begins a term, with its log. */
+    static Map.Entry<TestMember, RatisLog> awaitLeader(TestMember... members) {
+        return await().pollInterval(Duration.ofMillis(20))
+                .atMost(Duration.ofSeconds(30))
+                .until(
+                        () -> {
+                            for (TestMember each : members) {
+                                RatisLog log =
+                                        each.raft.beginTerm(Thread.ofPlatform().daemon().factory());
+                                if (log != null) {
+                                    return Map.entry(each, log);
+                                }
+                            }
+                            return null;
+                        },
+                        Objects::nonNull);
+    }
+
+    @Override
+    public void close() throws IOException {
+        if (raft != null) {
+            raft.close();
+            raft = null;
+        }
+    }
+}
