@@ -1,15 +1,14 @@
 package org.keelfs.report;
 
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
 import org.keelfs.base.Endpoints;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.OperationsStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
-
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 
 /**
  * The state of the cluster for programs, as one JSON object. Names and units stay; new fields may

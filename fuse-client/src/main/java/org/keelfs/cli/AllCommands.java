@@ -21,7 +21,6 @@ import org.keelfs.cli.mount.PutCommand;
 import org.keelfs.cli.mount.TopCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
-
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */

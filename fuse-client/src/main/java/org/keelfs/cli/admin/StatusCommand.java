@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
@@ -12,12 +13,9 @@ import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
-
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-
-import java.util.concurrent.Callable;
 
 /** The command {@code keelfs status}. */
 @Command(
