@@ -34,7 +34,7 @@ public final class Applier {
      *
      * @param term of Raft, in which the entry was appended
      * @return false if the entry does not count: its rows were computed in another term
-     * @throws InvariantViolation if the tables lack records before the entry
+     * @throws org.keelfs.base.InvariantViolation if the tables lack records before the entry
      */
     public boolean apply(long term, LogEntry entry) {
         if (entry.getTerm() != term) {
