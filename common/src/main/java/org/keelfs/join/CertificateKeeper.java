@@ -53,10 +53,17 @@ public final class CertificateKeeper implements AutoCloseable {
         byte[] renew(byte[] certificate) throws IOException, InterruptedException;
     }
 
+    /** Puts a new certificate into effect. Its file is written already. */
+    @FunctionalInterface
+    public interface Reload {
+        void use(TlsIdentity identity) throws IOException;
+    }
+
     private final Supplier<TlsIdentity> present;
     private final Path file;
     private final Issuer issuer;
     private final RpcTransport transport;
+    private final Reload reload;
     private final CountDownLatch ended = new CountDownLatch(1);
 
     /**
@@ -71,6 +78,18 @@ public final class CertificateKeeper implements AutoCloseable {
             Issuer issuer,
             RpcTransport transport,
             Executor executor) {
+        this(present, file, issuer, transport, transport::renew, executor);
+    }
+
+    /** The same for a process that shows its certificate on several transports. */
+    public CertificateKeeper(
+            Supplier<TlsIdentity> present,
+            Path file,
+            Issuer issuer,
+            RpcTransport transport,
+            Reload reload,
+            Executor executor) {
+        this.reload = reload;
         this.present = present;
         this.file = file;
         this.issuer = issuer;
@@ -125,7 +144,7 @@ public final class CertificateKeeper implements AutoCloseable {
             Instant end = certificate.getNotAfter().toInstant();
             // Another mount of this host, or `cluster join`, may have renewed the file.
             if (end.toEpochMilli() > transport.certificateUntilMs()) {
-                transport.renew(identity);
+                reload.use(identity);
             }
             left = Duration.between(Instant.now(), end);
             Duration whole = Duration.between(certificate.getNotBefore().toInstant(), end);
@@ -157,7 +176,7 @@ public final class CertificateKeeper implements AutoCloseable {
                 throw new IOException("the new certificate is for another key");
             }
             PemFile.write(file, fresh);
-            transport.renew(new TlsIdentity(identity.authority(), fresh, identity.key()));
+            reload.use(new TlsIdentity(identity.authority(), fresh, identity.key()));
             LOG.info("The certificate {} is valid until {}", file, fresh.getNotAfter().toInstant());
         } catch (GeneralSecurityException e) {
             throw new IOException("the new certificate is of no use: " + e.getMessage(), e);

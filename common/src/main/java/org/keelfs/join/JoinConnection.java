@@ -40,15 +40,17 @@ public final class JoinConnection implements AutoCloseable {
     }
 
     /**
-     * Connects to the server of a token, and checks that the server belongs to the token's cluster.
+     * Connects to a join port, and checks that the server belongs to the token's cluster.
      *
      * @param timeoutMs for connecting, and for each read
      * @throws IOException when the server does not answer, or is another one
      */
-    public static JoinConnection connect(JoinToken token, int timeoutMs) throws IOException {
+    public static JoinConnection connect(InetSocketAddress server, JoinToken token, int timeoutMs)
+            throws IOException {
         var plain = new Socket();
         try {
-            plain.connect(new InetSocketAddress(token.host(), token.port()), timeoutMs);
+            plain.connect(
+                    new InetSocketAddress(server.getHostString(), server.getPort()), timeoutMs);
             plain.setSoTimeout(timeoutMs);
             SSLContext tls = SSLContext.getInstance(PROTOCOL);
             tls.init(null, new TrustManager[] {new PinnedAuthority(token.authority())}, null);

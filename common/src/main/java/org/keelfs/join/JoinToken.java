@@ -1,9 +1,13 @@
 package org.keelfs.join;
 
+import java.net.InetSocketAddress;
+import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Base64;
 import java.util.HexFormat;
+import java.util.List;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.crypto.OneTimeSecret;
@@ -14,36 +18,38 @@ import org.keelfs.crypto.OneTimeSecret;
  *
  * <pre>
  * offset size
- *      0    1  version of this format, 1
+ *      0    1  version of this format, 2
  *      1   32  SHA-256 of the certificate of the cluster's authority
  *     33   16  secret
- *     49    2  port, big endian
- *     51       host of the metadata server, ASCII
+ *     49    1  number of metadata servers
+ *     50       for each: join port (2 bytes, big endian), length of the host (1), host (ASCII)
  * </pre>
  *
- * @param host name or address of the metadata server
- * @param port for joining
+ * @param servers join ports of the metadata servers, unresolved; at least one
  * @param authority SHA-256 of the authority's certificate, lower-case hex
  * @param secret works once
  */
-public record JoinToken(String host, int port, String authority, OneTimeSecret secret) {
+public record JoinToken(List<InetSocketAddress> servers, String authority, OneTimeSecret secret) {
     private static final String PREFIX = "keelfs-";
-    private static final byte VERSION = 1;
+    private static final byte VERSION = 2;
     private static final int AUTHORITY_BYTES = 32;
-    private static final int HEAD_BYTES = 1 + AUTHORITY_BYTES + OneTimeSecret.BYTES + 2;
+    private static final int HEAD_BYTES = 1 + AUTHORITY_BYTES + OneTimeSecret.BYTES + 1;
 
     /** The word for the command line. */
     public String encoded() {
-        byte[] name = host.getBytes(StandardCharsets.US_ASCII);
-        byte[] bytes =
-                ByteBuffer.allocate(HEAD_BYTES + name.length)
+        int serverBytes =
+                servers.stream().mapToInt(each -> 3 + each.getHostString().length()).sum();
+        var bytes =
+                ByteBuffer.allocate(HEAD_BYTES + serverBytes)
                         .put(VERSION)
                         .put(HexFormat.of().parseHex(authority))
                         .put(secret.bytes())
-                        .putShort((short) port)
-                        .put(name)
-                        .array();
-        return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
+                        .put((byte) servers.size());
+        for (InetSocketAddress server : servers) {
+            byte[] host = server.getHostString().getBytes(StandardCharsets.US_ASCII);
+            bytes.putShort((short) server.getPort()).put((byte) host.length).put(host);
+        }
+        return PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bytes.array());
     }
 
     /** Reads the word. EINVAL when it is not complete. */
@@ -53,22 +59,36 @@ public record JoinToken(String host, int port, String authority, OneTimeSecret s
                 var bytes =
                         ByteBuffer.wrap(
                                 Base64.getUrlDecoder().decode(text.substring(PREFIX.length())));
-                if (bytes.remaining() > HEAD_BYTES && bytes.get() == VERSION) {
+                if (bytes.get() == VERSION) {
                     byte[] authority = new byte[AUTHORITY_BYTES];
                     byte[] secret = new byte[OneTimeSecret.BYTES];
                     bytes.get(authority).get(secret);
-                    int port = Short.toUnsignedInt(bytes.getShort());
-                    return new JoinToken(
-                            StandardCharsets.US_ASCII.decode(bytes).toString(),
-                            port,
-                            HexFormat.of().formatHex(authority),
-                            new OneTimeSecret(secret));
+                    List<InetSocketAddress> servers = servers(bytes);
+                    if (!servers.isEmpty() && !bytes.hasRemaining()) {
+                        return new JoinToken(
+                                servers,
+                                HexFormat.of().formatHex(authority),
+                                new OneTimeSecret(secret));
+                    }
                 }
             }
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException | BufferUnderflowException e) {
             // The message below covers this case too.
         }
         throw new FsException(
                 Errno.EINVAL, "this is no complete token; `keelfs cluster invite` prints one");
+    }
+
+    private static List<InetSocketAddress> servers(ByteBuffer bytes) {
+        List<InetSocketAddress> servers = new ArrayList<>();
+        for (int left = Byte.toUnsignedInt(bytes.get()); left > 0; left--) {
+            int port = Short.toUnsignedInt(bytes.getShort());
+            byte[] host = new byte[Byte.toUnsignedInt(bytes.get())];
+            bytes.get(host);
+            servers.add(
+                    InetSocketAddress.createUnresolved(
+                            new String(host, StandardCharsets.US_ASCII), port));
+        }
+        return servers;
     }
 }

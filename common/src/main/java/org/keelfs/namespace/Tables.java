@@ -58,7 +58,11 @@ public interface Tables extends NamespaceTables {
 
     void putNode(NodeRow row);
 
-    // ---- revoked certificates
+    // ---- certificates
+
+    /** The issued certificates and the invitations. */
+    AuthorityTables authority();
+
     List<RevocationRow> revocations();
 
     void putRevocation(RevocationRow row);

@@ -48,7 +48,7 @@ public interface RpcAuthority {
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
                         case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
                         case FIND_LEADER -> true;
-                        case ADD_MEMBER -> role == Role.METADATA;
+                        case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
                         case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, RAFT -> false;
                     };
 

@@ -77,6 +77,8 @@ public enum RpcMethod {
     RENEW_CERTIFICATE(98),
     /** Admin: CertificatesRequest, CertificatesReply. */
     CERTIFICATES(99),
+    /** Metadata server to the leader: RecordCertificatesRequest, RecordCertificatesReply. */
+    RECORD_CERTIFICATES(100),
     /** Client to metadata server: ExplainRequest, ExplainReply. */
     EXPLAIN(110),
     /** Admin: DashboardRequest, DashboardReply. */

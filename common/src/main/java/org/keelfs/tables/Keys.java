@@ -13,6 +13,7 @@ import org.keelfs.base.Invariant;
  * PIN 1 inode:8 session:8 and 2 session:8 inode:8           SESSION session:8
  * REPLY session:8 sequence:8    CLUSTER 1 volume:4, 2 node:4, 3 counter:1, 4 name
  * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
+ *                               CLUSTER 8 name, 9 hash:32
  * </pre>
  */
 final class Keys {
@@ -25,6 +26,8 @@ final class Keys {
     static final byte START = 5;
     static final byte MISSING = 6;
     static final byte SECRET = 7;
+    static final byte CERTIFICATE = 8;
+    static final byte INVITATION = 9;
 
     private Keys() {}
 
@@ -76,16 +79,20 @@ final class Keys {
         return key;
     }
 
+    static byte[] of(byte kind, byte[] rest) {
+        byte[] key = new byte[1 + rest.length];
+        key[0] = kind;
+        System.arraycopy(rest, 0, key, 1, rest.length);
+        return key;
+    }
+
     static byte[] counter(int ordinal) {
         return new byte[] {COUNTER, (byte) ordinal};
     }
 
     /** Key of a revocation by the name in the certificates, ASCII. */
     static byte[] ofRevocation(String name) {
-        byte[] key = new byte[1 + name.length()];
-        key[0] = REVOCATION;
-        System.arraycopy(name.getBytes(StandardCharsets.US_ASCII), 0, key, 1, name.length());
-        return key;
+        return of(REVOCATION, name.getBytes(StandardCharsets.US_ASCII));
     }
 
     static long longAt(byte[] key, int at) {

@@ -401,7 +401,7 @@ final class RowMessages {
         return new NonVoting(in.getBefore(), in.getGapFrom(), in.getGapUntil());
     }
 
-    private static <M> M parse(Parser<M> parser, byte[] bytes) {
+    static <M> M parse(Parser<M> parser, byte[] bytes) {
         try {
             return parser.parseFrom(bytes);
         } catch (InvalidProtocolBufferException e) {

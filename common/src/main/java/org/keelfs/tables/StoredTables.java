@@ -9,6 +9,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.AuthorityTables;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
@@ -381,6 +382,11 @@ public final class StoredTables implements Tables {
     @Override
     public void putNode(NodeRow row) {
         keys.put(Family.CLUSTER, Keys.of(Keys.NODE, row.id().value()), RowMessages.encode(row));
+    }
+
+    @Override
+    public AuthorityTables authority() {
+        return new StoredAuthority(keys);
     }
 
     @Override

@@ -113,6 +113,9 @@ public final class MessageLimits {
     /** Certificates of one answer to CERTIFICATES; about 100 bytes each. */
     public static final int CERTIFICATES_SHOWN_MAX = 1_000;
 
+    /** Certificates of one RECORD_CERTIFICATES. */
+    public static final int RECORDED_CERTIFICATES_MAX = 100;
+
     /** Characters of the name in a certificate. */
     public static final int CERTIFICATE_NAME_MAX = 64;
 

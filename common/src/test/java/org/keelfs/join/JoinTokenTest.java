@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.net.InetSocketAddress;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -11,23 +13,33 @@ import org.keelfs.crypto.OneTimeSecret;
 
 final class JoinTokenTest {
     private static final String AUTHORITY = "0123456789abcdef".repeat(4);
+    private static final List<InetSocketAddress> SERVERS =
+            List.of(
+                    InetSocketAddress.createUnresolved("a.example", 65_000),
+                    InetSocketAddress.createUnresolved("2001:db8::1", 1));
 
     @Test
     void isReadAsItWasWritten() {
         OneTimeSecret secret = OneTimeSecret.random();
-        JoinToken token =
-                JoinToken.decode(new JoinToken("a.example", 65_000, AUTHORITY, secret).encoded());
-        assertEquals("a.example", token.host());
-        assertEquals(65_000, token.port());
+        JoinToken token = JoinToken.decode(new JoinToken(SERVERS, AUTHORITY, secret).encoded());
+        assertEquals(SERVERS, token.servers());
         assertEquals(AUTHORITY, token.authority());
         assertArrayEquals(secret.bytes(), token.secret().bytes());
     }
 
     @Test
     void refusesWhatIsCutShortOrNoToken() {
-        String whole = new JoinToken("h", 1, AUTHORITY, OneTimeSecret.random()).encoded();
+        String whole = new JoinToken(SERVERS, AUTHORITY, OneTimeSecret.random()).encoded();
         for (String text :
-                new String[] {"", "keelfs-", "keelfs-%%", whole.substring(0, 40), "x" + whole}) {
+                new String[] {
+                    "",
+                    "keelfs-",
+                    "keelfs-%%",
+                    whole.substring(0, 40),
+                    whole.substring(0, whole.length() - 4),
+                    whole + "AAAA",
+                    "x" + whole
+                }) {
             FsException refused = assertThrows(FsException.class, () -> JoinToken.decode(text));
             assertEquals(Errno.EINVAL, refused.errno());
         }

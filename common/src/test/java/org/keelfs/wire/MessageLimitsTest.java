@@ -75,6 +75,9 @@ class MessageLimitsTest {
                             MessageLimits.CERTIFICATE_BYTES_MAX),
                     Map.entry(
                             "CertificatesReply.certificates", MessageLimits.CERTIFICATES_SHOWN_MAX),
+                    Map.entry(
+                            "RecordCertificatesRequest.certificates",
+                            MessageLimits.RECORDED_CERTIFICATES_MAX),
                     Map.entry("JoinRequest.node_keys", MessageLimits.JOINING_NODES_MAX),
                     Map.entry("CreateCommandValue.name", Name.BYTES_MAX),
                     Map.entry("CreateCommandValue.target", CreateCommand.TARGET_BYTES_MAX),

@@ -3,91 +3,182 @@ package org.keelfs.metadata;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executor;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.function.Consumer;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.config.SecretFile;
 import org.keelfs.join.CertificateKeeper;
+import org.keelfs.metadata.join.AuthorityDirectory;
+import org.keelfs.metadata.join.IssuedCertificates;
 import org.keelfs.metadata.join.JoinPort;
 import org.keelfs.metadata.join.JoinService;
-import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.namespace.NodeRow;
-import org.keelfs.namespace.Tables;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RecordCertificatesRequest;
+import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The parts of a metadata server that use the key of the cluster's authority. Hosts join, and
- * certificates are renewed, the server's own too.
- *
- * @param joins null where the configuration names no authority
- * @param signing runs tasks that use the key
+ * The parts of a metadata server's process that use the key of the cluster's authority. Each server
+ * has its join port open, renews its own certificate, and tells the leader which certificates its
+ * directory has. Thread-safe.
  */
-record AuthorityParts(@Nullable JoinService joins, ExecutorService signing) {
+final class AuthorityParts implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AuthorityParts.class);
 
-    /**
-     * @param identity reads the server's own certificate
-     * @param opened gets the parts that must be closed
-     */
-    static AuthorityParts start(
-            MetadataConfig config,
-            Supplier<TlsIdentity> identity,
-            RpcTransport transport,
-            MetadataLog log,
-            Executor executor,
-            Consumer<AutoCloseable> opened)
-            throws IOException {
-        ExecutorService threads =
-                Executors.newThreadPerTaskExecutor(
-                        Thread.ofVirtual().name("keelfs-authority-", 0).factory());
-        opened.accept(threads::shutdownNow);
+    /** Pause between two looks at the directory of the authority. */
+    private static final long LOOK_MS = 3_000;
+
+    private static final long CALL_TIMEOUT_MS = 10_000;
+
+    private final OpenParts open = new OpenParts();
+    private final MetadataConfig config;
+    private final RpcTransport transport;
+    private final @Nullable CertificateAuthority authority;
+    private final AtomicReference<@Nullable Leading> leading = new AtomicReference<>();
+    private final CountDownLatch closed = new CountDownLatch(1);
+    private final ThreadFactory threads = Thread.ofVirtual().name("keelfs-authority-", 0).factory();
+
+    /** The services of the present term. */
+    private record Leading(IssuedCertificates issued, JoinService joins) {}
+
+    /** Reads the key of the authority. Starts nothing. */
+    AuthorityParts(MetadataConfig config, RpcTransport transport) throws IOException {
+        this.config = config;
+        this.transport = transport;
+        this.authority = load(config);
+    }
+
+    private static @Nullable CertificateAuthority load(MetadataConfig config) throws IOException {
         Path directory = config.authority();
         if (directory.toString().isEmpty()) {
-            return new AuthorityParts(null, threads);
+            return null;
         }
         if (config.joinPort() == 0 && !CertificateAuthority.exists(directory)) {
             LOG.warn("No authority in {}: certificates are not renewed", directory);
-            return new AuthorityParts(null, threads);
+            return null;
         }
         SecretFile.requirePrivate(directory.resolve("ca.key"));
-        Supplier<Set<String>> nodeNames =
-                () ->
-                        CompletableFuture.supplyAsync(
-                                        () -> log.read(AuthorityParts::nodeNames), executor)
-                                .join();
-        var joins =
-                new JoinService(
-                        CertificateAuthority.load(directory),
-                        nodeNames,
-                        transport::isRevoked,
-                        Clock.SYSTEM,
-                        config.port());
-        if (config.joinPort() != 0) {
-            var address = new InetSocketAddress(config.host(), config.joinPort());
-            opened.accept(new JoinPort(address, joins, identity, threads));
-        }
-        opened.accept(
-                new CertificateKeeper(
-                        identity,
-                        config.cert(),
-                        old -> joins.renew(identity.get().self(), old),
-                        transport,
-                        threads));
-        return new AuthorityParts(joins, threads);
+        return CertificateAuthority.load(directory);
     }
 
-    private static Set<String> nodeNames(Tables tables) {
-        return tables.nodes().stream().map(NodeRow::name).collect(Collectors.toSet());
+    /**
+     * Starts the parts that run in and between all terms.
+     *
+     * @param identity reads the server's own certificate
+     * @param reload shows a renewed certificate on all transports
+     */
+    void start(MetadataGroup group, Supplier<TlsIdentity> identity, CertificateKeeper.Reload reload)
+            throws IOException {
+        CertificateAuthority key = authority;
+        if (key == null) {
+            return;
+        }
+        if (config.joinPort() != 0) {
+            var address = new InetSocketAddress(config.host(), config.joinPort());
+            open.add(new JoinPort(address, group::view, this::joins, identity, this::execute));
+        }
+        // The server signs for itself, so it needs no leader.
+        CertificateKeeper.Issuer own =
+                _ ->
+                        IssuedCertificates.encoded(key.renew(identity.get().certificate()))
+                                .toByteArray();
+        open.add(
+                new CertificateKeeper(
+                        identity, config.cert(), own, transport, reload, this::execute));
+        execute(() -> watch(new AuthorityDirectory(key), group));
+    }
+
+    /** Runs a task that may wait, on a thread of its own. */
+    void execute(Runnable task) {
+        threads.newThread(task).start();
+    }
+
+    /** The rows of issued certificates for a new term. */
+    IssuedCertificates issued(ServiceContext context) {
+        return new IssuedCertificates(context, authority);
+    }
+
+    /**
+     * Lets hosts join until the result is closed.
+     *
+     * @param ready whether the tables are known to be no older copy
+     */
+    AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready) {
+        var alerts =
+                ServerSecrets.newBuilder()
+                        .setAlertWebhook(config.alertWebhook())
+                        .setAlertMail(config.alertMail())
+                        .setSendmail(config.sendmail().toString())
+                        .build();
+        var term =
+                new Leading(
+                        issued,
+                        new JoinService(issued, ready, transport::isRevoked, Clock.SYSTEM, alerts));
+        leading.set(term);
+        return () -> leading.compareAndSet(term, null);
+    }
+
+    private @Nullable JoinService joins() {
+        Leading term = leading.get();
+        return term == null ? null : term.joins;
+    }
+
+    private void watch(AuthorityDirectory directory, MetadataGroup group) {
+        try {
+            do {
+                try {
+                    Leading term = leading.get();
+                    if (term == null) {
+                        directory.passChanges(batch -> sendToLeader(batch, group.view()));
+                    } else {
+                        term.issued.recordDirectory();
+                    }
+                } catch (IOException | RuntimeException e) {
+                    LOG.debug("New certificates are recorded later: {}", e.toString());
+                }
+            } while (!closed.await(LOOK_MS, TimeUnit.MILLISECONDS));
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void sendToLeader(List<X509Certificate> batch, FindLeaderReply view)
+            throws IOException {
+        MetadataMember leader =
+                view.getMembersList().stream()
+                        .filter(each -> each.getName().equals(view.getLeader()))
+                        .findAny()
+                        .orElseThrow(() -> new IOException("no metadata server leads"));
+        var request = RecordCertificatesRequest.newBuilder();
+        for (X509Certificate each : batch) {
+            request.addCertificates(IssuedCertificates.encoded(each));
+        }
+        try (var server = transport.connect(leader.getHost(), leader.getPort(), Role.METADATA, 1)) {
+            server.call(RpcMethod.RECORD_CERTIFICATES, request.build(), CALL_TIMEOUT_MS)
+                    .join()
+                    .release();
+        }
+    }
+
+    @Override
+    public void close() {
+        closed.countDown();
+        open.close();
     }
 }

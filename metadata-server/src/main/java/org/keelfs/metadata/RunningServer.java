@@ -53,13 +53,17 @@ public final class RunningServer implements AutoCloseable {
                             new RpcTransport(
                                     identity,
                                     RpcConfig.DEFAULT.withEventLoops(config.eventLoops())));
-            var parts = new ServerParts(config, this::readIdentity, transport, disk, onFatal);
+            var authority = new AuthorityParts(config, transport);
+            var parts =
+                    new ServerParts(
+                            config, this::readIdentity, transport, disk, authority, onFatal);
             leadership = open.add(new Leadership(parts));
             var port = new InetSocketAddress(config.host(), config.port());
             RpcServer server =
                     open.add(transport.listen(port, RpcAuthority.METADATA_SERVER, leadership));
             address = server.address();
             leadership.onListening(server);
+            open.add(authority).start(leadership, this::readIdentity, _ -> renewCertificate());
             startWatchdog();
         } catch (IOException | RuntimeException e) {
             close();

@@ -17,4 +17,5 @@ record ServerParts(
         Supplier<TlsIdentity> identity,
         RpcTransport transport,
         ServerDisk disk,
+        AuthorityParts authority,
         Consumer<Throwable> onFatal) {}

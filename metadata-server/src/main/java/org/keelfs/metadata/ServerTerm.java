@@ -33,6 +33,7 @@ import org.keelfs.metadata.gc.Garbage;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.join.CertificateService;
+import org.keelfs.metadata.join.IssuedCertificates;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
@@ -116,6 +117,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private final RpcTransport transport;
     private final Consumer<Throwable> onFatal;
     private final MetadataGroup group;
+    private final AuthorityParts authority;
     private final Meters meters = new Meters();
     private final SerialExecutor serial = new SerialExecutor(this::onFailure);
     private final ScheduledExecutorService timer =
@@ -137,6 +139,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         this.transport = parts.transport();
         this.onFatal = parts.onFatal();
         this.group = group;
+        this.authority = parts.authority();
         try {
             opened(timer::shutdownNow);
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
@@ -236,8 +239,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var submits = new SubmitService(context, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions(log, sessions, leases);
         startTicks(base, leases::tick, locks::tick);
-        var certificates = certificates(context, sessions, leases);
+        IssuedCertificates issued = authority.issued(context);
+        var certificates = certificates(context, sessions, leases, issued);
         LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
+        opened(authority.lead(issued, marks::hasHeardMost));
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
@@ -337,22 +342,17 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private CertificateService certificates(
-            ServiceContext context, Sessions sessions, LeaseDriver leases) throws IOException {
-        var parts =
-                AuthorityParts.start(
-                        config,
-                        identity,
-                        transport,
-                        context.log(),
-                        context.executor(),
-                        this::opened);
+            ServiceContext context,
+            Sessions sessions,
+            LeaseDriver leases,
+            IssuedCertificates issued) {
         return new CertificateService(
                 context,
                 sessions,
                 leases,
-                parts.signing(),
-                parts.joins(),
-                config.joinPort(),
+                authority::execute,
+                issued,
+                group,
                 revoked -> StartNote.refuse(config, transport, revoked));
     }
 

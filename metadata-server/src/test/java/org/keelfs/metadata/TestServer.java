@@ -122,6 +122,7 @@ final class TestServer implements AutoCloseable {
                         () -> identity,
                         transport,
                         new ServerDisk(config.dataDir(), 0),
+                        new AuthorityParts(config, transport),
                         fatal::set);
         var term = parts.add(new ServerTerm(process, held.log(), HeldLog.NO_GROUP));
         parts.add(transport.listen(server.address(), RpcAuthority.METADATA_SERVER, term));

@@ -5,6 +5,7 @@ import java.math.BigInteger;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.PrivateKey;
@@ -19,6 +20,7 @@ import java.util.Date;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.bouncycastle.asn1.x500.RDN;
 import org.bouncycastle.asn1.x500.X500Name;
@@ -218,23 +220,31 @@ public final class CertificateAuthority {
     }
 
     /**
-     * Issues a certificate for the key of another host, and keeps it as NAME.crt.
+     * Signs a certificate for the key of another host. Writes no file. The certificate of an
+     * administrator is valid for longer, because it does not renew itself.
      *
      * @param volumes that a client may use; empty: all
      * @param request {@link KeyRequest#encoded}
-     * @throws FileAlreadyExistsException when a certificate of this name was issued before
      * @throws IOException for a garbled request
      */
-    public X509Certificate issue(String name, Role role, Collection<String> volumes, byte[] request)
-            throws IOException {
+    public X509Certificate certify(
+            String name, Role role, Collection<String> volumes, byte[] request) throws IOException {
         requireUsable(name);
-        if (isIssued(name)) {
-            throw new FileAlreadyExistsException(directory.resolve(name + ".crt").toString());
-        }
         GeneralNames names = alternativeNames(List.of(), volumes, Instant.now().toEpochMilli());
-        X509Certificate issued = certifyNow(name, role, names, KeyRequest.publicKeyOf(request));
-        PemFile.write(directory.resolve(name + ".crt"), issued);
-        return issued;
+        return certifyNow(name, role, names, KeyRequest.publicKeyOf(request));
+    }
+
+    /** Keeps the certificate of a new name as NAME.crt. A file that exists stays. */
+    public void keep(X509Certificate issued) throws IOException {
+        String name = holderOf(issued).commonName();
+        if (!isIssued(name)) {
+            PemFile.write(directory.resolve(name + ".crt"), issued);
+        }
+    }
+
+    /** The key of this authority for another metadata server, PKCS#8. */
+    public byte[] exportKey() {
+        return key.getEncoded();
     }
 
     /**
@@ -292,8 +302,9 @@ public final class CertificateAuthority {
             String name, Role role, GeneralNames names, PublicKey publicKey) throws IOException {
         Instant now = Instant.now();
         Instant from = now.minus(PeerIdentity.BACKDATED);
+        Duration validity = role == Role.ADMIN ? CERTIFICATE_VALIDITY : RENEWED_VALIDITY;
         try {
-            return certify(name, role, names, from, now.plus(RENEWED_VALIDITY), publicKey);
+            return certify(name, role, names, from, now.plus(validity), publicKey);
         } catch (GeneralSecurityException | OperatorCreationException e) {
             throw new IOException(
                     "cannot issue a certificate for " + name + ": " + e.getMessage(), e);
@@ -323,13 +334,18 @@ public final class CertificateAuthority {
         }
     }
 
-    /** The base with the lowest number from 1 that is neither issued nor taken. */
-    public String freeName(String base, Set<String> taken) {
+    /** The base with the lowest number from 1 that is neither in the directory nor taken. */
+    public String freeName(String base, Predicate<String> taken) {
         int number = 1;
-        while (isIssued(base + number) || taken.contains(base + number)) {
+        while (isIssued(base + number) || taken.test(base + number)) {
             number++;
         }
         return base + number;
+    }
+
+    /** The time at which the certificate of this name was last written. */
+    public FileTime writtenAt(String name) throws IOException {
+        return Files.getLastModifiedTime(directory.resolve(name + ".crt"));
     }
 
     /** Whether a certificate can have this name: letters, digits, '.', '-', '_', not 'ca'. */

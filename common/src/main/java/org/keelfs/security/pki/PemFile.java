@@ -26,7 +26,12 @@ public final class PemFile {
 
     /** Writes a key, readable by its owner only. */
     public static void write(Path file, PrivateKey key) throws IOException {
-        write(file, "PRIVATE KEY", key.getEncoded(), "rw-------");
+        writeKey(file, key.getEncoded());
+    }
+
+    /** The same for an encoded key, PKCS#8. */
+    public static void writeKey(Path file, byte[] key) throws IOException {
+        write(file, "PRIVATE KEY", key, "rw-------");
     }
 
     private static void write(Path file, String type, byte[] der, String permissions)

@@ -148,7 +148,7 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /** Host of the metadata server that answered last. */
-    String host() {
+    public String host() {
         return server.host();
     }
 

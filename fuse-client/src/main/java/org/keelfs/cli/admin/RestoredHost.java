@@ -182,7 +182,7 @@ final class RestoredHost {
                     settings.entrySet().stream().map(RestoredHost::line).toArray(String[]::new));
             if (authority != null && !Files.exists(paths.admin())) {
                 var _ = CertificateAuthority.load(authority).issue("admin", Role.ADMIN, List.of());
-                files.admin(server());
+                files.admin("admin", server());
             }
         }
         var alone =

@@ -5,7 +5,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminConfig;
@@ -18,6 +17,7 @@ import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
@@ -58,7 +58,7 @@ final class ClusterCreate implements Callable<Integer> {
             paramLabel = "PORT",
             defaultValue = "" + ConfigFiles.METADATA_PORT,
             description =
-                    "Port of the metadata server; the next one is for joining; default:"
+                    "Port of the metadata server; it also takes the next three; default:"
                             + " ${DEFAULT-VALUE}.")
     int port;
 
@@ -92,13 +92,13 @@ final class ClusterCreate implements Callable<Integer> {
                     ExitCode.USAGE, "a cluster's name has letters, digits, '.', '-' and '_'");
         }
         if (port < 1
-                || port > 65_534
+                || port > NewServer.PORT_MAX
                 || replicas < 1
                 || replicas > 7
                 || invitations < 0
                 || clients < 0) {
             throw new CliException(
-                    ExitCode.USAGE, "ports are 1 to 65534, replicas 1 to 7, invitations 0 or more");
+                    ExitCode.USAGE, "ports are 1 to 65532, replicas 1 to 7, invitations 0 or more");
         }
         if (host != null) {
             host = ThisHost.own(host);
@@ -136,36 +136,58 @@ final class ClusterCreate implements Callable<Integer> {
     }
 
     private void configure(ConfigFiles files) throws IOException {
-        InstallPaths paths = files.paths();
-        CertificateAuthority authority = authority(paths.pki());
-        String address = host == null ? ThisHost.address() : host;
-        var server = new ConfigFiles.Metadata(address, port);
-        issue(authority, "metadata1", Role.METADATA);
-        files.metadata(
-                "metadata1",
-                address,
-                port,
-                "join-port: %d%ndashboard-port: %d".formatted(port + 1, port + 2));
-        issue(authority, "admin", Role.ADMIN);
-        files.admin(server);
-        String hostname = ThisHost.name();
-        for (Path disk : options.disks) {
-            if (files.nodeOn(disk) == null) {
-                String node = authority.freeName(hostname + "-node", Set.of());
-                KeyRequest key = KeyRequest.create();
-                var issued = authority.issue(node, Role.NODE, List.of(), key.encoded());
-                var _ = files.keep(new TlsIdentity(authority.certificate(), issued, key.key()));
-                files.node(files.nextNode(), node, disk, address, options.rack, server);
+        CertificateAuthority authority = authority(files.paths().pki());
+        if (!hasPeers(files)) {
+            configureFirstHost(files, authority);
+        } else {
+            for (Path disk : options.disks) {
+                if (files.nodeOn(disk) == null) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "this cluster has several metadata servers: add %s with `keelfs cluster invite` and `join`"
+                                    .formatted(disk));
+                }
             }
         }
-        issue(authority, hostname + "-client1", Role.CLIENT);
-        files.client("client", VolumeCommand.MAIN, hostname + "-client1", server, "");
-        List<String> processes = new ArrayList<>(List.of("metadata1", "admin", "client"));
+        List<String> processes = new ArrayList<>(List.of(NewServer.CONFIG, "admin", "client"));
         processes.addAll(files.names("node"));
         for (var expired : files.expired(processes).entrySet()) {
             PemFile.write(expired.getKey(), authority.renew(expired.getValue()));
             System.err.println("renewed " + expired.getKey());
         }
+    }
+
+    /** Another server may have given out any name, so this host must not choose one. */
+    private static boolean hasPeers(ConfigFiles files) throws IOException {
+        String certificate = ConfigFiles.setting(files.paths().config(NewServer.CONFIG), "cert");
+        return !certificate.isEmpty()
+                && !MemberList.read(MemberList.fileBeside(Path.of(certificate))).isEmpty();
+    }
+
+    private void configureFirstHost(ConfigFiles files, CertificateAuthority authority)
+            throws IOException {
+        String address = host == null ? ThisHost.address() : host;
+        var server = new ConfigFiles.Metadata(address, port);
+        issue(authority, "metadata1", Role.METADATA);
+        files.metadata(NewServer.CONFIG, "metadata1", address, port, NewServer.otherPorts(port));
+        issue(authority, "admin", Role.ADMIN);
+        files.admin("admin", server);
+        String hostname = ThisHost.name();
+        for (Path disk : options.disks) {
+            if (files.nodeOn(disk) == null) {
+                String node = authority.freeName(hostname + "-node", _ -> false);
+                KeyRequest key = KeyRequest.create();
+                var issued = authority.certify(node, Role.NODE, List.of(), key.encoded());
+                authority.keep(issued);
+                var _ =
+                        files.keep(
+                                new TlsIdentity(authority.certificate(), issued, key.key()),
+                                List.of());
+                files.node(files.nextNode(), node, disk, address, options.rack, server);
+            }
+        }
+        issue(authority, hostname + "-client1", Role.CLIENT);
+        files.client("client", VolumeCommand.MAIN, hostname + "-client1", server, "");
     }
 
     private CertificateAuthority authority(Path directory) throws IOException {

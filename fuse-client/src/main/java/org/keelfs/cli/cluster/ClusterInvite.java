@@ -2,6 +2,7 @@ package org.keelfs.cli.cluster;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,6 +12,7 @@ import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.MountConfig;
@@ -20,6 +22,7 @@ import org.keelfs.join.JoinToken;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -27,7 +30,7 @@ import picocli.CommandLine.Option;
         name = "invite",
         description = {
             "Prints the command with which another host joins. Its token works once.",
-            "Only a token for a client carries the password of the volume. The servers cannot read it."
+            "Only a token for a client or a metadata server carries the password of the volume. The servers cannot read it."
         })
 final class ClusterInvite implements Callable<Integer> {
     private static final int MINUTES = 60;
@@ -35,16 +38,23 @@ final class ClusterInvite implements Callable<Integer> {
     @Option(
             names = "--dir",
             paramLabel = "DIR",
-            description = "The directory that `cluster create` got.")
+            description = "The directory that `cluster create` or `join` got.")
     @Nullable Path dir;
 
     @Option(
             names = "--node",
-            description = "The host may run storage nodes; the default without --client.")
+            description =
+                    "The host may run storage nodes; the default without --client and --metadata.")
     boolean node;
 
     @Option(names = "--client", description = "The host may mount, and gets the password.")
     boolean client;
+
+    @Option(
+            names = "--metadata",
+            description =
+                    "The host may run a metadata server. It gets the key of the authority, an administrator's certificate and the password.")
+    boolean metadata;
 
     @Option(
             names = "--volume",
@@ -107,20 +117,47 @@ final class ClusterInvite implements Callable<Integer> {
                 InviteRequest.newBuilder()
                         .setProof(ByteString.copyFrom(secret.proof()))
                         .setMinutes(minutes)
-                        .setNodes(node || !client);
+                        .setNodes(node || !(client || metadata))
+                        .setMetadata(metadata);
         if (client) {
-            var mount = ConfigFile.load(paths.client(), MountConfig.class);
-            byte[] password = VolumeCommand.password(server, mount.volume(), mount.passwordFile());
-            for (String volume : volumes) {
-                var _ = VolumeCommand.find(server, volume);
+            String volume = VolumeCommand.MAIN;
+            Path file = PasswordFile.defaultFile(paths);
+            // The host of a further metadata server need not be a client.
+            if (Files.exists(paths.client())) {
+                var mount = ConfigFile.load(paths.client(), MountConfig.class);
+                volume = mount.volume();
+                file = mount.passwordFile();
             }
-            request.addVolumes(mount.volume())
+            byte[] password = VolumeCommand.password(server, volume, file);
+            for (String other : volumes) {
+                var _ = VolumeCommand.find(server, other);
+            }
+            request.addVolumes(volume)
                     .addAllVolumes(volumes)
                     .setPassword(ByteString.copyFrom(secret.encrypt(password)));
+        } else if (metadata) {
+            try {
+                byte[] password =
+                        VolumeCommand.password(
+                                server, VolumeCommand.MAIN, PasswordFile.defaultFile(paths));
+                request.setPassword(ByteString.copyFrom(secret.encrypt(password)));
+            } catch (CliException e) {
+                // The servers need no password, and an administrator may keep it elsewhere.
+                System.err.println("the token carries no password: " + e.getMessage());
+            }
         }
-        int port = server.invite(request.build()).getPort();
+        List<MetadataMember> members = server.invite(request.build()).getMembersList();
+        if (members.size() == 1 && server.view().getGroup().isEmpty()) {
+            // A single server may listen on all addresses.
+            members =
+                    members.stream()
+                            .map(each -> each.toBuilder().setHost(server.host()).build())
+                            .toList();
+        }
         String authority = PeerIdentity.fingerprintOf(TlsIdentity.readCertificate(admin.ca()));
-        var token = new JoinToken(admin.metadataHost(), port, authority, secret);
+        var token =
+                new JoinToken(
+                        members.stream().map(JoinClient::joinPortOf).toList(), authority, secret);
         return "keelfs cluster join " + token.encoded();
     }
 }

@@ -2,8 +2,6 @@ package org.keelfs.cli.cluster;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.net.ConnectException;
-import java.net.SocketTimeoutException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateEncodingException;
@@ -12,21 +10,22 @@ import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
-import org.keelfs.base.Endpoints;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import picocli.CommandLine.Command;
@@ -37,12 +36,11 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "join",
         description = {
-            "Makes this host a part of a cluster: with storage nodes, as a client, or both.",
+            "Makes this host a part of a cluster: with storage nodes, as a client, with a metadata server, or several of these.",
             "On a host that has joined before, renews the certificates that have expired.",
             "`keelfs cluster invite` prints the token. It works once."
         })
 final class ClusterJoin implements Callable<Integer> {
-    private static final int TIMEOUT_MS = 10_000;
 
     @Mixin ClusterCommand.Options options = new ClusterCommand.Options();
 
@@ -52,15 +50,38 @@ final class ClusterJoin implements Callable<Integer> {
     @Option(names = "--client", description = "Lets this host mount volumes.")
     boolean client;
 
+    @Option(
+            names = "--metadata",
+            description =
+                    "Runs a metadata server, and makes this host one of an administrator. Needs a token of `cluster invite --metadata`.")
+    boolean metadata;
+
+    @Option(
+            names = "--host",
+            paramLabel = "ADDRESS",
+            description =
+                    "Address of the metadata server for others; default: that with which this host reaches the cluster.")
+    @Nullable String host;
+
+    @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            description =
+                    "Port of the metadata server; it also takes the next three; default: "
+                            + ConfigFiles.METADATA_PORT
+                            + ".")
+    @Nullable Integer port;
+
     @Override
     public Integer call() throws Exception {
         List<Path> disks = options.disks;
         ConfigFiles files = options.files();
         // Without options, a host joins again as what it was.
-        boolean again = disks.isEmpty() && !client;
+        boolean again = disks.isEmpty() && !client && !metadata;
         if (again && files.all().isEmpty()) {
-            throw new CliException(ExitCode.USAGE, "--node DIR or --client is missing");
+            throw new CliException(ExitCode.USAGE, "--node DIR, --client or --metadata is missing");
         }
+        checkServerOptions();
         ClusterCommand.requireDirectories(disks);
         JoinToken invitation = JoinToken.decode(token);
         requireSameCluster(files.paths(), invitation);
@@ -72,16 +93,29 @@ final class ClusterJoin implements Callable<Integer> {
         if (again || client) {
             processes.add("client");
         }
-        if (!stores) {
+        if (!stores && !metadata) {
             join(files, invitation, processes);
             return ExitCode.OK;
         }
         try (Services services = options.services()) {
             join(files, invitation, processes);
             services.start(files.servers());
+            boolean done = !metadata || NewServer.awaitMember(files, services);
             services.run();
+            return done ? ExitCode.OK : ExitCode.FAILURE;
         }
-        return ExitCode.OK;
+    }
+
+    private void checkServerOptions() {
+        if (!metadata && (host != null || port != null)) {
+            throw new CliException(ExitCode.USAGE, "--host and --port need --metadata");
+        }
+        if (port != null && (port < 1 || port > NewServer.PORT_MAX)) {
+            throw new CliException(ExitCode.USAGE, "ports are 1 to " + NewServer.PORT_MAX);
+        }
+        if (host != null) {
+            host = ThisHost.own(host);
+        }
     }
 
     private static void requireSameCluster(InstallPaths paths, JoinToken invitation)
@@ -103,7 +137,7 @@ final class ClusterJoin implements Callable<Integer> {
      * @param processes whose certificates are renewed if they have expired
      */
     private void join(ConfigFiles files, JoinToken invitation, List<String> processes)
-            throws IOException {
+            throws IOException, InterruptedException {
         // This may fail, for example without root. So it runs before the token is used up.
         files.prepare();
         try (var _ = files.lock()) {
@@ -124,9 +158,16 @@ final class ClusterJoin implements Callable<Integer> {
             JoinToken invitation,
             List<Path> fresh,
             Map<Path, X509Certificate> expired)
-            throws IOException, CertificateEncodingException {
+            throws IOException, InterruptedException, CertificateEncodingException {
         boolean newClient = client && !Files.exists(files.paths().client());
-        if (fresh.isEmpty() && !newClient && expired.isEmpty()) {
+        NewServer newServer =
+                metadata && files.names("metadata").isEmpty()
+                        ? new NewServer(
+                                files,
+                                host,
+                                Objects.requireNonNullElse(port, ConfigFiles.METADATA_PORT))
+                        : null;
+        if (fresh.isEmpty() && !newClient && newServer == null && expired.isEmpty()) {
             System.err.println("this host has joined already");
             if (client) {
                 System.err.printf(
@@ -151,8 +192,11 @@ final class ClusterJoin implements Callable<Integer> {
         for (X509Certificate old : expired.values()) {
             request.addExpired(ByteString.copyFrom(old.getEncoded()));
         }
-        Admitted admitted = ask(invitation, request.build());
-        JoinReply reply = admitted.reply;
+        if (newServer != null) {
+            newServer.addTo(request);
+        }
+        JoinClient.Admitted admitted = new JoinClient(invitation).ask(request.build());
+        JoinReply reply = admitted.reply();
         var renewed = reply.getRenewedList().iterator();
         for (Path file : expired.keySet()) {
             PemFile.write(file, certificate(renewed.next()));
@@ -160,54 +204,52 @@ final class ClusterJoin implements Callable<Integer> {
         }
         X509Certificate authority = certificate(reply.getAuthority());
         PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
-        var server = new ConfigFiles.Metadata(invitation.host(), reply.getMetadataPort());
-        for (int i = 0; i < fresh.size(); i++) {
-            X509Certificate issued = certificate(reply.getNodeCertificates(i));
-            String name = files.keep(new TlsIdentity(authority, issued, nodeKeys.get(i).key()));
-            files.node(
-                    files.nextNode(),
-                    name,
-                    fresh.get(i),
-                    admitted.ownAddress,
-                    options.rack,
-                    server);
+        keepNodes(files, admitted, fresh, nodeKeys);
+        if (newServer != null) {
+            newServer.install(admitted, invitation.secret());
         }
         System.err.printf(
                 "this host has joined the cluster %s%n", CertificateAuthority.clusterOf(authority));
         if (newClient) {
-            X509Certificate issued = certificate(reply.getClientCertificate());
-            String name = files.keep(new TlsIdentity(authority, issued, clientKey.key()));
+            String name = keep(files, reply, reply.getClientCertificate(), clientKey);
             files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));
-            files.client("client", reply.getVolume(), name, server, "");
+            files.client("client", reply.getVolume(), name, admitted.leader(), "");
             System.err.printf(
                     "to mount the volume: keelfs mount %s DIRECTORY%n", reply.getVolume());
         }
     }
 
-    /**
-     * @param ownAddress of this host, as the server sees it
-     */
-    private record Admitted(JoinReply reply, String ownAddress) {}
-
-    private static Admitted ask(JoinToken invitation, JoinRequest request) throws IOException {
-        try (var connection = JoinConnection.connect(invitation, TIMEOUT_MS)) {
-            connection.send(request);
-            JoinReply reply = connection.receive(JoinReply.parser());
-            if (!reply.getRefused().isEmpty()) {
-                throw new CliException(ExitCode.REFUSED, reply.getRefused());
-            }
-            return new Admitted(reply, ThisHost.lasting(connection.ownAddress()));
-        } catch (ConnectException | SocketTimeoutException e) {
-            throw new CliException(
-                    ExitCode.UNREACHABLE,
-                    "%s does not answer: %s"
-                            .formatted(
-                                    Endpoints.of(invitation.host(), invitation.port()),
-                                    e.getMessage()));
+    private void keepNodes(
+            ConfigFiles files,
+            JoinClient.Admitted admitted,
+            List<Path> disks,
+            List<KeyRequest> keys)
+            throws IOException {
+        JoinReply reply = admitted.reply();
+        for (int i = 0; i < disks.size(); i++) {
+            String name = keep(files, reply, reply.getNodeCertificates(i), keys.get(i));
+            files.node(
+                    files.nextNode(),
+                    name,
+                    disks.get(i),
+                    admitted.ownAddress(),
+                    options.rack,
+                    admitted.leader());
         }
     }
 
-    private static X509Certificate certificate(ByteString encoded) throws IOException {
+    /** Returns the name in the certificate. The leader may be gone before its first use. */
+    private static String keep(
+            ConfigFiles files, JoinReply reply, ByteString issued, KeyRequest key)
+            throws IOException {
+        var identity =
+                new TlsIdentity(certificate(reply.getAuthority()), certificate(issued), key.key());
+        FindLeaderReply group = reply.getGroup();
+        return files.keep(
+                identity, group.getMembersCount() > 1 ? group.getMembersList() : List.of());
+    }
+
+    static X509Certificate certificate(ByteString encoded) throws IOException {
         try {
             return TlsIdentity.certificateOf(encoded.toByteArray());
         } catch (CertificateException e) {

@@ -209,6 +209,7 @@ final class LocalCluster {
             if (!Files.exists(paths.config(name))) {
                 files.metadata(
                         name,
+                        name,
                         LOCALHOST,
                         freePort(),
                         "raft-port: %d%nmetrics-port: %d".formatted(freePort(), freePort()));
@@ -239,7 +240,7 @@ final class LocalCluster {
             }
         }
         files.client("client", "main", "client", server, "");
-        files.admin(server);
+        files.admin("admin", server);
     }
 
     // ---- ports ----

@@ -73,18 +73,22 @@ public final class ChildProcesses implements Services {
         }
     }
 
-    private String end(Child child) {
-        String last = "";
+    @Override
+    public String lastMessage(ServerProcess server) {
         try {
-            List<String> lines = Files.readAllLines(logOf(child.server));
-            last = lines.isEmpty() ? "" : ": " + lines.getLast();
+            List<String> lines = Files.readAllLines(logOf(server));
+            return lines.isEmpty() ? "" : lines.getLast();
         } catch (IOException _) {
-            // The line below names the log.
+            return "";
         }
+    }
+
+    private String end(Child child) {
+        String last = lastMessage(child.server);
         return child.server.name()
                 + " ended with exit code "
                 + child.process.exitValue()
-                + last
+                + (last.isEmpty() ? "" : ": " + last)
                 + " (log: "
                 + logOf(child.server)
                 + ")";

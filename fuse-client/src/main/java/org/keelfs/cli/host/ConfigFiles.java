@@ -31,10 +31,12 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
  * Configuration files of the processes on this host. A file that exists is never written anew,
@@ -141,11 +143,14 @@ public record ConfigFiles(InstallPaths paths) {
     /**
      * Configures a metadata server.
      *
+     * @param file name of the configuration
+     * @param name in the server's certificate
      * @param more settings, one in each line
      */
-    public void metadata(String name, String host, int port, String more) throws IOException {
+    public void metadata(String file, String name, String host, int port, String more)
+            throws IOException {
         write(
-                name,
+                file,
                 "metadata-server",
                 "name: " + name,
                 "host: " + quoted(host),
@@ -257,9 +262,9 @@ public record ConfigFiles(InstallPaths paths) {
                 root ? more : more + "\nallow-other: false");
     }
 
-    /** Configures the commands of an administrator, with a certificate {@code admin}. */
-    public void admin(Metadata server) throws IOException {
-        write("admin", "admin", server.lines(), identity("admin"));
+    /** Configures the commands of an administrator, who has the certificate of this name. */
+    public void admin(String certificate, Metadata server) throws IOException {
+        write("admin", "admin", server.lines(), identity(certificate));
     }
 
     /** Keeps the password of the volume. One that exists stays. */
@@ -284,14 +289,20 @@ public record ConfigFiles(InstallPaths paths) {
     /**
      * Writes a key, its certificate and that of the authority. Storage nodes have a directory of
      * their own. Returns the name in the certificate.
+     *
+     * @param members the {@link MemberList} for the certificate's process; empty: none
      */
-    public String keep(TlsIdentity identity) throws IOException {
+    public String keep(TlsIdentity identity, List<MetadataMember> members) throws IOException {
         PeerIdentity holder = identity.self();
         Path pki = holder.role() == Role.NODE ? paths.nodePki() : paths.pki();
         Files.createDirectories(pki);
         PemFile.write(pki.resolve("ca.crt"), identity.authority());
         PemFile.write(pki.resolve(holder.commonName() + ".key"), identity.key());
-        PemFile.write(pki.resolve(holder.commonName() + ".crt"), identity.certificate());
+        Path certificate = pki.resolve(holder.commonName() + ".crt");
+        PemFile.write(certificate, identity.certificate());
+        if (!members.isEmpty()) {
+            MemberList.write(MemberList.fileBeside(certificate), members);
+        }
         return holder.commonName();
     }
 
@@ -341,7 +352,9 @@ public record ConfigFiles(InstallPaths paths) {
         if (!Files.exists(file)) {
             String head = "# All settings: keelfs config describe " + kind + "\n";
             String text = head + String.join("\n", lines) + "\n";
-            AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), "rw-r--r--");
+            // The address of a webhook may hold a secret.
+            String permissions = text.contains("\nalert-webhook: ") ? "rw-r-----" : "rw-r--r--";
+            AtomicFile.write(file, text.getBytes(StandardCharsets.UTF_8), permissions);
         }
     }
 }

@@ -26,8 +26,13 @@ public final class PasswordFile {
      * @param paths with the default
      */
     public static byte[] read(@Nullable Path given, InstallPaths paths) throws IOException {
+        return read(given != null ? given : defaultFile(paths));
+    }
+
+    /** The file of KEELFS_PASSWORD_FILE, or else that of the installation. */
+    public static Path defaultFile(InstallPaths paths) {
         String named = System.getenv("KEELFS_PASSWORD_FILE");
-        return read(given != null ? given : named != null ? Path.of(named) : paths.password());
+        return named != null ? Path.of(named) : paths.password();
     }
 
     /** Writes a new password, durably. A file that exists stays. */

@@ -15,6 +15,9 @@ public interface Services extends AutoCloseable {
     /** Throws when a server has ended that should run. */
     void check();
 
+    /** The last line in the log of a server. */
+    String lastMessage(ServerProcess server) throws IOException, InterruptedException;
+
     /** Returns when the servers go on without this process, else waits for a signal. */
     void run() throws IOException, InterruptedException;
 

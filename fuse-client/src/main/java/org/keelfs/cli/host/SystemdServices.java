@@ -36,6 +36,10 @@ public final class SystemdServices implements Services {
         String user = server.isMetadataServer() ? SERVER_USER : NODE_USER;
         Path home = server.isMetadataServer() ? paths.data() : paths.nodePki();
         command("chown", "--recursive", user, home.toString(), server.store().toString());
+        if (server.isMetadataServer()) {
+            // With a secret in it, the configuration is for its group only.
+            command("chgrp", "keelfs", server.config().toString());
+        }
         if (!server.store().startsWith(home)) {
             allow(unit, server.store());
         }
@@ -68,6 +72,13 @@ public final class SystemdServices implements Services {
                         each.getKey().name() + " has ended: journalctl -u " + each.getValue());
             }
         }
+    }
+
+    @Override
+    public String lastMessage(ServerProcess server) throws IOException, InterruptedException {
+        return run("journalctl", "--unit", unitOf(server), "--lines=1", "--output=cat")
+                .output()
+                .strip();
     }
 
     private static boolean isFailed(String unit) {

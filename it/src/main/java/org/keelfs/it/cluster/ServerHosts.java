@@ -70,7 +70,8 @@ final class ServerHosts {
                         .build();
         for (String name : names) {
             var _ = authority.issue(name, Role.METADATA, List.of());
-            files.metadata(name, hosts.addressOf(host(name)), PORT, "raft-port: " + (PORT + 1));
+            files.metadata(
+                    name, name, hosts.addressOf(host(name)), PORT, "raft-port: " + (PORT + 1));
             if (!name.equals(first.getName())) {
                 MemberList.write(MemberList.fileBeside(pki.resolve(name + ".crt")), List.of(first));
             }

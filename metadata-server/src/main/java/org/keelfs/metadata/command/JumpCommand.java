@@ -66,6 +66,8 @@ public record JumpCommand(LogMark mark) implements MetadataCommand<Boolean> {
             tables.putCounter(jump.counter, used + jump.margin);
         }
         tables.putMarkedPosition(mark.getStart(), Long.MAX_VALUE);
+        // The lost part may have used these invitations.
+        tables.authority().invitations().forEach(tables.authority()::deleteInvitation);
         return true;
     }
 }

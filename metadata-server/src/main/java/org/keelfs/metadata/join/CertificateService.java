@@ -2,36 +2,41 @@ package org.keelfs.metadata.join;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.metadata.command.RevokeCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.namespace.RevocationRow;
+import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.PeerIdentity;
-import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
 import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
 import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
+import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RecordCertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.RecordCertificatesRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateReply;
 import org.keelfs.wire.proto.MetadataProto.RenewCertificateRequest;
 import org.keelfs.wire.proto.MetadataProto.RevokeReply;
@@ -43,20 +48,23 @@ import org.slf4j.LoggerFactory;
 public final class CertificateService {
     private static final Logger LOG = LoggerFactory.getLogger(CertificateService.class);
 
+    private static final int PROOF_BYTES = 32;
+
+    /** Two days: for hosts that are installed over a weekend. */
+    private static final int MINUTES_MAX = 2 * 24 * 60;
+
     private final MetadataLog log;
     private final Executor executor;
     private final Clock clock;
     private final Sessions sessions;
     private final LeaseDriver leases;
     private final Executor signing;
-    private final @Nullable JoinService joins;
-    private final int joinPort;
+    private final IssuedCertificates issued;
+    private final MetadataGroup group;
     private final Consumer<Map<String, Long>> refuse;
 
     /**
      * @param signing runs tasks that use the authority's key and write files
-     * @param joins null: this server has no authority
-     * @param joinPort 0: no host can join here
      * @param refuse ends connections of revoked certificates; gets all of them each time
      */
     public CertificateService(
@@ -64,8 +72,8 @@ public final class CertificateService {
             Sessions sessions,
             LeaseDriver leases,
             Executor signing,
-            @Nullable JoinService joins,
-            int joinPort,
+            IssuedCertificates issued,
+            MetadataGroup group,
             Consumer<Map<String, Long>> refuse) {
         this.log = context.log();
         this.executor = context.executor();
@@ -73,8 +81,8 @@ public final class CertificateService {
         this.sessions = sessions;
         this.leases = leases;
         this.signing = signing;
-        this.joins = joins;
-        this.joinPort = joinPort;
+        this.issued = issued;
+        this.group = group;
         this.refuse = refuse;
         refuseRevoked();
     }
@@ -96,55 +104,124 @@ public final class CertificateService {
         routes.add(
                 RpcMethod.RENEW_CERTIFICATE,
                 RenewCertificateRequest.parser(),
-                (rpc, request) -> signing.execute(() -> renew(rpc, request)));
-        routes.add(RpcMethod.REVOKE, RevokeRequest.parser(), this::revoke);
+                (rpc, request) -> offExecutor(rpc, () -> renew(rpc, request)));
+        routes.add(
+                RpcMethod.RECORD_CERTIFICATES,
+                RecordCertificatesRequest.parser(),
+                (rpc, request) -> offExecutor(rpc, () -> record(rpc, request)));
+        routes.add(
+                RpcMethod.REVOKE,
+                RevokeRequest.parser(),
+                (rpc, request) ->
+                        offExecutor(
+                                rpc,
+                                () -> {
+                                    issued.recordDirectory();
+                                    executor.execute(() -> revoke(rpc, request));
+                                }));
         routes.add(
                 RpcMethod.CERTIFICATES,
                 CertificatesRequest.parser(),
-                (rpc, request) -> list(rpc, request.getAfter()));
+                (rpc, request) -> offExecutor(rpc, () -> list(rpc, request.getAfter())));
     }
 
-    private void invite(RpcRequest rpc, InviteRequest request) {
-        if (joins == null || joinPort == 0) {
-            throw new RpcException(RpcStatus.REFUSED, "this server has no join-port");
-        }
-        rpc.reply(joins.invite(request, rpc.peer().identity(), joinPort));
+    /** The part of a call that reads files or waits. */
+    private interface SlowPart {
+        void run() throws IOException;
     }
 
-    private void renew(RpcRequest rpc, RenewCertificateRequest request) {
-        var reply = RenewCertificateReply.newBuilder();
-        if (joins == null) {
-            reply.setRefused("the metadata server has no authority: issue certificates by hand");
-        } else {
-            try {
-                byte[] old = request.getCertificate().toByteArray();
-                reply.setCertificate(ByteString.copyFrom(joins.renew(rpc.peer().identity(), old)));
-            } catch (IOException e) {
-                reply.setRefused(String.valueOf(e.getMessage()));
-            }
-        }
-        rpc.reply(reply.build());
-    }
-
-    private KnownCertificates known() {
-        var authority = joins == null ? null : joins.authority();
-        return log.read(tables -> new KnownCertificates(tables, sessions.holders(), authority));
-    }
-
-    private void list(RpcRequest rpc, String after) {
-        KnownCertificates known = known();
+    private void offExecutor(RpcRequest rpc, SlowPart part) {
         signing.execute(
                 () -> {
                     try {
-                        var reply = CertificatesReply.newBuilder();
-                        rpc.reply(reply.addAllCertificates(known.after(after)).build());
-                    } catch (UncheckedIOException e) {
-                        rpc.fail(RpcStatus.FAILED, "cannot list certificates: " + e.getCause());
+                        part.run();
+                    } catch (RpcException e) {
+                        rpc.fail(e.status(), String.valueOf(e.getMessage()));
+                    } catch (IOException | RuntimeException e) {
+                        rpc.fail(RpcStatus.FAILED, e.toString());
                     }
                 });
     }
 
-    /** The revocation that an administrator asks for. Throws when it is refused. Reads files. */
+    /** Opens an invitation. It ends when the certificate of the inviter is revoked. */
+    private void invite(RpcRequest rpc, InviteRequest request) {
+        List<MetadataMember> members = group.view().getMembersList();
+        List<MetadataMember> open =
+                members.stream().filter(each -> each.getJoinPort() != 0).toList();
+        if (open.isEmpty()) {
+            throw new RpcException(RpcStatus.REFUSED, "this server has no join-port");
+        }
+        if (request.getMetadata() && members.stream().anyMatch(each -> each.getRaftPort() == 0)) {
+            throw new RpcException(
+                    RpcStatus.REFUSED,
+                    "this server has no raft-port: set one, and restart the server");
+        }
+        if (request.getMetadata()
+                && members.stream().anyMatch(each -> each.getHost().matches("[0.:]+"))) {
+            throw new RpcException(
+                    RpcStatus.REFUSED,
+                    "this server listens on all addresses: set its host to one of them, and restart the server");
+        }
+        var reply = InviteReply.newBuilder();
+        if (request.getProof().size() != PROOF_BYTES
+                || request.getMinutes() < 1
+                || request.getMinutes() > MINUTES_MAX) {
+            reply.setErrno(Errno.EINVAL.number())
+                    .setMessage("an invitation is good for 1 to " + MINUTES_MAX + " minutes");
+            rpc.reply(reply.build());
+            return;
+        }
+        var command = InviteCommand.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
+        var _ =
+                log.submitSynced(command)
+                        .whenCompleteAsync(
+                                (_, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(reply.addAllMembers(open).build());
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(
+                                                reply.setErrno(e.errno().number())
+                                                        .setMessage(String.valueOf(e.getMessage()))
+                                                        .build());
+                                    } else {
+                                        rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
+                                    }
+                                },
+                                executor);
+    }
+
+    private void renew(RpcRequest rpc, RenewCertificateRequest request) {
+        var reply = RenewCertificateReply.newBuilder();
+        try {
+            byte[] old = request.getCertificate().toByteArray();
+            reply.setCertificate(ByteString.copyFrom(issued.renew(rpc.peer().identity(), old)));
+        } catch (IOException e) {
+            reply.setRefused(String.valueOf(e.getMessage()));
+        }
+        rpc.reply(reply.build());
+    }
+
+    private void record(RpcRequest rpc, RecordCertificatesRequest request) throws IOException {
+        List<X509Certificate> certificates = new ArrayList<>();
+        for (ByteString each : request.getCertificatesList()) {
+            certificates.add(IssuedCertificates.decoded(each.toByteArray()));
+            var _ = issued.authorityOrThrow().holderOf(certificates.getLast());
+        }
+        issued.record(certificates);
+        rpc.reply(RecordCertificatesReply.getDefaultInstance());
+    }
+
+    private KnownCertificates known(Tables tables) {
+        return new KnownCertificates(tables, sessions.holders());
+    }
+
+    private void list(RpcRequest rpc, String after) throws IOException {
+        issued.recordDirectory();
+        List<CertificateStatus> page = issued.read(tables -> known(tables).after(after));
+        rpc.reply(CertificatesReply.newBuilder().addAllCertificates(page).build());
+    }
+
+    /** The revocation that an administrator asks for. Throws when it is refused. */
     private RevokeCommand revocation(
             RevokeRequest request, String caller, KnownCertificates known) {
         String name = request.getName();
@@ -165,7 +242,15 @@ public final class CertificateService {
                             .formatted(name));
         }
         CertificateStatus last = known.describe(name);
-        if (!request.getForce() && last.getRole().equalsIgnoreCase(Role.METADATA.name())) {
+        List<MetadataMember> members = group.view().getMembersList();
+        boolean member = members.stream().anyMatch(each -> each.getName().equals(name));
+        if (member && members.size() > 1) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "%s is a metadata server; first run `keelfs metadata remove %s`"
+                            .formatted(name, name));
+        }
+        if (member && !request.getForce()) {
             throw new FsException(
                     Errno.EBUSY,
                     "all storage nodes would refuse the metadata server until it has a new"
@@ -179,10 +264,14 @@ public final class CertificateService {
 
     private void revoke(RpcRequest rpc, RevokeRequest request) {
         String name = request.getName();
-        KnownCertificates known = known();
+        String caller = rpc.peer().commonName();
         var _ =
                 CompletableFuture.supplyAsync(
-                                () -> revocation(request, rpc.peer().commonName(), known), signing)
+                                () ->
+                                        log.read(
+                                                tables ->
+                                                        revocation(request, caller, known(tables))),
+                                executor)
                         .thenComposeAsync(command -> log.submit(command), executor)
                         .thenCompose(done -> log.sync(done.position()).thenApply(_ -> done))
                         .whenCompleteAsync(

@@ -6,36 +6,46 @@ import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.port.OpenPort;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The port at which hosts without a certificate join. Thread-safe. */
+/**
+ * The port at which hosts without a certificate join. Every metadata server has it open, and names
+ * the leader. Thread-safe.
+ */
 public final class JoinPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JoinPort.class);
 
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final OpenPort port;
-    private final JoinService service;
+    private final Supplier<FindLeaderReply> group;
+    private final Supplier<@Nullable JoinService> service;
     private final Supplier<TlsIdentity> identity;
 
     /**
      * Starts to listen.
      *
+     * @param service of the present term; null between terms
      * @param identity of this server, at the time of each connection
      * @param threads runs each task on a thread of its own
      * @throws IOException with a message of one line, when the address cannot be used
      */
     public JoinPort(
             InetSocketAddress address,
-            JoinService service,
+            Supplier<FindLeaderReply> group,
+            Supplier<@Nullable JoinService> service,
             Supplier<TlsIdentity> identity,
             Executor threads)
             throws IOException {
+        this.group = group;
         this.service = service;
         this.identity = identity;
         try {
@@ -46,21 +56,29 @@ public final class JoinPort implements AutoCloseable {
         }
     }
 
-    int port() {
-        return port.address().getPort();
-    }
-
     private void serve(OpenPort.Visit visit) {
         String from = visit.socket().getInetAddress().getHostAddress();
         try (var connection = JoinConnection.accept(visit.socket(), identity.get())) {
             JoinRequest request = connection.receive(JoinRequest.parser());
             // The answer uses the invitation up, so the connection must last until it is sent.
             if (visit.keep()) {
-                connection.send(service.join(request, from));
+                connection.send(answer(request, from));
             }
         } catch (IOException | RuntimeException e) {
             limited.say(List.of(from), from + " did not join: " + e.getMessage());
         }
+    }
+
+    private JoinReply answer(JoinRequest request, String from) {
+        FindLeaderReply view = group.get();
+        JoinService leading = view.getIncarnation() == 0 ? null : service.get();
+        var reply = JoinReply.newBuilder();
+        if (leading == null) {
+            reply.setRetry(true);
+        } else {
+            reply.mergeFrom(leading.join(request, from));
+        }
+        return reply.setGroup(view).build();
     }
 
     @Override

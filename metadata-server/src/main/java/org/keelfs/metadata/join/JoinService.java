@@ -2,228 +2,262 @@ package org.keelfs.metadata.join;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.security.cert.CertificateEncodingException;
-import java.security.cert.CertificateException;
+import java.security.MessageDigest;
 import java.security.cert.X509Certificate;
-import java.util.EnumSet;
+import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
-import java.util.function.Supplier;
 import org.keelfs.base.Clock;
-import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.namespace.InvitationRow;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
-import org.keelfs.security.tls.TlsIdentity;
-import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Invites hosts, and issues certificates to those that were invited. Thread-safe. */
+/** Issues certificates to hosts that were invited, during one term. Thread-safe. */
 public final class JoinService {
     private static final Logger LOG = LoggerFactory.getLogger(JoinService.class);
 
     /** Anybody can cause a refusal. */
     private static final ThrottledLog LIMITED = new ThrottledLog(LOG::warn);
 
-    private static final int PROOF_BYTES = 32;
-
-    /** Two days: for hosts that are installed over a weekend. */
-    private static final int MINUTES_MAX = 2 * 24 * 60;
-
     /** The longest name of a host. Its certificates have longer names. */
     private static final int HOST_CHARS_MAX = 48;
 
-    private final Invitations invitations = new Invitations();
-    private final CertificateAuthority authority;
-    private final Supplier<Set<String>> nodeNames;
+    /** A host whose answer was lost may repeat its request for this long. */
+    private static final long REPEAT_MS = TimeUnit.MINUTES.toMillis(10);
+
+    private static final String UNKNOWN =
+            "this token was used, or its time is over; `keelfs cluster invite` prints another";
+
+    private final IssuedCertificates issued;
+    private final BooleanSupplier ready;
     private final Predicate<PeerIdentity> revoked;
     private final Clock clock;
-    private final int metadataPort;
+    private final ServerSecrets alerts;
 
     /**
-     * @param nodeNames names of all storage nodes on record; may wait
+     * @param ready whether the tables are known to be no older copy; runs on the service's executor
      * @param revoked whether the certificate of this holder is revoked
-     * @param metadataPort for hosts that have joined
+     * @param alerts the settings for new metadata servers
      */
     public JoinService(
-            CertificateAuthority authority,
-            Supplier<Set<String>> nodeNames,
+            IssuedCertificates issued,
+            BooleanSupplier ready,
             Predicate<PeerIdentity> revoked,
             Clock clock,
-            int metadataPort) {
-        this.authority = authority;
-        this.nodeNames = nodeNames;
+            ServerSecrets alerts) {
+        this.issued = issued;
+        this.ready = ready;
         this.revoked = revoked;
         this.clock = clock;
-        this.metadataPort = metadataPort;
+        this.alerts = alerts;
     }
 
     /**
-     * Opens an invitation. It ends when the certificate of the inviter is revoked.
-     *
-     * @param port at which the host can join
-     */
-    InviteReply invite(InviteRequest request, PeerIdentity inviter, int port) {
-        var reply = InviteReply.newBuilder();
-        boolean usable =
-                request.getProof().size() == PROOF_BYTES
-                        && request.getMinutes() >= 1
-                        && request.getMinutes() <= MINUTES_MAX
-                        && request.getPassword().size() <= MessageLimits.INVITED_PASSWORD_BYTES_MAX
-                        && request.getVolumesCount() <= MessageLimits.CLIENT_VOLUMES_MAX;
-        if (!usable) {
-            reply.setErrno(Errno.EINVAL.number())
-                    .setMessage("an invitation is good for 1 to " + MINUTES_MAX + " minutes");
-        } else if (!invitations.add(request, inviter, clock.nanoTime())) {
-            reply.setErrno(Errno.EAGAIN.number())
-                    .setMessage(Invitations.OPEN_MAX + " invitations are open already");
-        } else {
-            reply.setPort(port);
-        }
-        return reply.build();
-    }
-
-    /**
-     * Issues the certificates that a host asks for. One host at a time, because names must differ.
-     * A host that is refused may try again with the same token.
+     * Issues the certificates that a host asks for, one host at a time. No certificate leaves
+     * before its name and the use of the token are committed. A host that is refused may try again
+     * with the same token.
      *
      * @param from address of the host, for the log
      */
     synchronized JoinReply join(JoinRequest request, String from) {
-        var open = invitations.find(request.getProof(), clock.nanoTime());
-        if (open == null || revoked.test(open.inviter())) {
-            return refused(
-                    from,
-                    "this token was used, or its time is over; `keelfs cluster invite` prints another");
-        }
-        InviteRequest invitation = open.request();
-        String hostname = request.getHostname();
-        if (hostname.length() > HOST_CHARS_MAX || !hostname.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
-            return refused(from, "a host has a name of letters, digits and dashes");
-        }
-        if (request.getNodeKeysCount() > MessageLimits.JOINING_NODES_MAX) {
-            return refused(
-                    from, "a host has at most " + MessageLimits.JOINING_NODES_MAX + " nodes");
-        }
         try {
-            requireAllowed(request, invitation);
-            JoinReply reply = issue(request, invitation, from);
-            invitations.use(request.getProof());
-            return reply;
-        } catch (IOException | CertificateEncodingException e) {
-            return refused(from, String.valueOf(e.getMessage()));
+            return issued.read(_ -> ready.getAsBoolean()) ? admit(request, from) : retry();
+        } catch (IOException e) {
+            String why = String.valueOf(e.getMessage());
+            LIMITED.say(List.of(from, why), from + " may not join: " + why);
+            return JoinReply.newBuilder().setRefused(why).build();
+        } catch (RpcException | FsException e) {
+            LIMITED.say(List.of(from), from + " has to ask again: " + e.getMessage());
+            return retry();
         }
     }
 
-    private void requireAllowed(JoinRequest request, InviteRequest invitation) throws IOException {
-        Set<Role> wanted = EnumSet.noneOf(Role.class);
-        if (request.getNodeKeysCount() > 0) {
-            wanted.add(Role.NODE);
+    private static JoinReply retry() {
+        return JoinReply.newBuilder().setRetry(true).build();
+    }
+
+    private JoinReply admit(JoinRequest request, String from) throws IOException {
+        byte[] id = IssuedCertificates.sha256(request.getProof().toByteArray());
+        byte[] requestHash = IssuedCertificates.sha256(request.toByteArray());
+        InvitationRow row = issued.read(tables -> tables.authority().invitation(id));
+        long nowMs = clock.wallNs() / 1_000_000;
+        if (row == null
+                || row.expiresMs() <= nowMs
+                || revoked.test(
+                        new PeerIdentity(
+                                Role.ADMIN, row.inviter(), "", row.inviterIssuedMs(), Set.of()))) {
+            throw new IOException(UNKNOWN);
         }
-        if (!request.getClientKey().isEmpty()) {
-            wanted.add(Role.CLIENT);
-        }
-        for (ByteString expired : request.getExpiredList()) {
-            PeerIdentity holder = authority.holderOf(decoded(expired.toByteArray()));
-            if (revoked.test(holder)) {
-                throw new IOException(
-                        "the certificate of '" + holder.commonName() + "' is revoked");
+        InviteRequest invitation = InviteRequest.parseFrom(row.request());
+        if (!row.isOpen()) {
+            // Only the first caller knows this request: it has the signatures of the caller's keys.
+            if (!MessageDigest.isEqual(row.usedBy(), requestHash)) {
+                throw new IOException(UNKNOWN);
             }
-            wanted.add(holder.role());
+            issued.commitRead();
+            return withSecrets(JoinReply.parseFrom(row.reply()), invitation);
         }
-        for (Role role : wanted) {
-            boolean allowed =
-                    switch (role) {
-                        case NODE -> invitation.getNodes();
-                        case CLIENT -> invitation.getVolumesCount() > 0;
-                        case METADATA, ADMIN ->
-                                throw new IOException("tokens are for storage nodes and clients");
-                    };
-            if (!allowed) {
-                throw new IOException(
-                        "this token is for %s only; `keelfs cluster invite` takes --node, --client or both"
-                                .formatted(role == Role.NODE ? "clients" : "storage nodes"));
-            }
-        }
+        requireAllowed(request, invitation);
+        issued.recordDirectory();
+        var batch = new Batch(issued.authorityOrThrow());
+        JoinReply reply = batch.sign(request, invitation);
+        var used =
+                new InvitationRow(
+                        id,
+                        row.request(),
+                        row.inviter(),
+                        row.inviterIssuedMs(),
+                        nowMs + REPEAT_MS,
+                        requestHash,
+                        reply.toByteArray());
+        var command =
+                new AdmitCommand(
+                        used,
+                        IssuedCertificates.rowsOf(batch.fresh),
+                        IssuedCertificates.rowsOf(batch.renewed));
+        issued.commit(command);
+        command.issued().forEach(each -> LOG.info("{} joins as {}", from, each.name()));
+        command.renewed().forEach(each -> LOG.info("{} joins again as {}", from, each.name()));
+        batch.keepCopies();
+        return withSecrets(reply, invitation);
     }
 
-    /**
-     * Renews a certificate of the caller.
-     *
-     * @param certificate DER, as is the result
-     */
-    public synchronized byte[] renew(PeerIdentity caller, byte[] certificate) throws IOException {
-        X509Certificate old = decoded(certificate);
-        if (!authority.holderOf(old).subject().equals(caller.subject())) {
-            throw new IOException("this certificate has another holder");
+    /** The certificates of a reply decide which secrets go with them. */
+    private JoinReply withSecrets(JoinReply certificates, InviteRequest invitation)
+            throws IOException {
+        var reply = certificates.toBuilder();
+        if (!reply.getClientCertificate().isEmpty()) {
+            reply.setVolume(invitation.getVolumes(0)).setPassword(invitation.getPassword());
         }
-        try {
-            return authority.renew(old).getEncoded();
-        } catch (CertificateEncodingException e) {
-            throw new IOException("a new certificate has no encoding", e);
-        }
-    }
-
-    CertificateAuthority authority() {
-        return authority;
-    }
-
-    private static X509Certificate decoded(byte[] certificate) throws IOException {
-        try {
-            return TlsIdentity.certificateOf(certificate);
-        } catch (CertificateException e) {
-            throw new IOException("a certificate is garbled", e);
-        }
-    }
-
-    private static JoinReply refused(String from, String why) {
-        LIMITED.say(List.of(from, why), from + " may not join: " + why);
-        return JoinReply.newBuilder().setRefused(why).build();
-    }
-
-    private JoinReply issue(JoinRequest request, InviteRequest invitation, String from)
-            throws IOException, CertificateEncodingException {
-        var reply =
-                JoinReply.newBuilder()
-                        .setAuthority(encoded(authority.certificate()))
-                        .setMetadataPort(metadataPort);
-        for (ByteString expired : request.getExpiredList()) {
-            X509Certificate fresh = authority.renew(decoded(expired.toByteArray()));
-            reply.addRenewed(encoded(fresh));
-            LOG.info("{} joins again as {}", from, authority.holderOf(fresh).commonName());
-        }
-        Set<String> taken = nodeNames.get();
-        for (ByteString key : request.getNodeKeysList()) {
-            String name = authority.freeName(request.getHostname() + "-node", taken);
-            reply.addNodeCertificates(
-                    encoded(authority.issue(name, Role.NODE, List.of(), key.toByteArray())));
-            LOG.info("{} joins with the storage node {}", from, name);
-        }
-        if (!request.getClientKey().isEmpty()) {
-            String name = authority.freeName(request.getHostname() + "-client", taken);
-            reply.setClientCertificate(
-                            encoded(
-                                    authority.issue(
-                                            name,
-                                            Role.CLIENT,
-                                            invitation.getVolumesList(),
-                                            request.getClientKey().toByteArray())))
-                    .setVolume(invitation.getVolumes(0))
+        if (!reply.getMetadataCertificate().isEmpty()) {
+            ByteString key = ByteString.copyFrom(issued.authorityOrThrow().exportKey());
+            reply.setSecrets(alerts.toBuilder().setAuthorityKey(key))
                     .setPassword(invitation.getPassword());
-            LOG.info("{} joins as the client {}", from, name);
         }
         return reply.build();
     }
 
-    private static ByteString encoded(X509Certificate certificate)
-            throws CertificateEncodingException {
-        return ByteString.copyFrom(certificate.getEncoded());
+    private void requireAllowed(JoinRequest request, InviteRequest invitation) throws IOException {
+        String hostname = request.getHostname();
+        if (hostname.length() > HOST_CHARS_MAX || !hostname.matches("[A-Za-z0-9][A-Za-z0-9-]*")) {
+            throw new IOException("a host has a name of letters, digits and dashes");
+        }
+        boolean server = !request.getMetadataKey().isEmpty();
+        if (!request.getAdminKey().isEmpty() && !server) {
+            throw new IOException("only the host of a new metadata server gets an administrator");
+        }
+        require(!server || invitation.getMetadata(), "metadata servers", "--metadata");
+        boolean nodes = request.getNodeKeysCount() > 0;
+        boolean client = !request.getClientKey().isEmpty();
+        for (ByteString expired : request.getExpiredList()) {
+            PeerIdentity holder =
+                    issued.authorityOrThrow()
+                            .holderOf(IssuedCertificates.decoded(expired.toByteArray()));
+            if (revoked.test(holder)) {
+                throw new IOException(
+                        "the certificate of '" + holder.commonName() + "' is revoked");
+            }
+            switch (holder.role()) {
+                case NODE -> nodes = true;
+                case CLIENT -> client = true;
+                case METADATA, ADMIN ->
+                        throw new IOException(
+                                "no token renews '%s'; run `keelfs cluster create` again on its host"
+                                        .formatted(holder.commonName()));
+            }
+        }
+        require(!nodes || invitation.getNodes(), "storage nodes", "--node");
+        require(!client || invitation.getVolumesCount() > 0, "clients", "--client");
+    }
+
+    private static void require(boolean allowed, String what, String option) throws IOException {
+        if (!allowed) {
+            throw new IOException(
+                    "this token is not for %s; `keelfs cluster invite %s` prints one"
+                            .formatted(what, option));
+        }
+    }
+
+    /** The certificates of one host. */
+    private final class Batch {
+        private final CertificateAuthority authority;
+        private final List<X509Certificate> fresh = new ArrayList<>();
+        private final List<X509Certificate> renewed = new ArrayList<>();
+        private final Set<String> names = new HashSet<>();
+
+        Batch(CertificateAuthority authority) {
+            this.authority = authority;
+        }
+
+        JoinReply sign(JoinRequest request, InviteRequest invitation) throws IOException {
+            var reply =
+                    JoinReply.newBuilder()
+                            .setAuthority(IssuedCertificates.encoded(authority.certificate()));
+            for (ByteString expired : request.getExpiredList()) {
+                renewed.add(issued.signRenewal(IssuedCertificates.decoded(expired.toByteArray())));
+                reply.addRenewed(IssuedCertificates.encoded(renewed.getLast()));
+            }
+            String host = request.getHostname();
+            for (ByteString key : request.getNodeKeysList()) {
+                reply.addNodeCertificates(certify(host + "-node", Role.NODE, List.of(), key));
+            }
+            if (!request.getClientKey().isEmpty()) {
+                reply.setClientCertificate(
+                        certify(
+                                host + "-client",
+                                Role.CLIENT,
+                                invitation.getVolumesList(),
+                                request.getClientKey()));
+            }
+            if (!request.getMetadataKey().isEmpty()) {
+                reply.setMetadataCertificate(
+                        certify("metadata", Role.METADATA, List.of(), request.getMetadataKey()));
+            }
+            if (!request.getAdminKey().isEmpty()) {
+                reply.setAdminCertificate(
+                        certify(host + "-admin", Role.ADMIN, List.of(), request.getAdminKey()));
+            }
+            return reply.build();
+        }
+
+        private ByteString certify(String base, Role role, List<String> volumes, ByteString key)
+                throws IOException {
+            String name;
+            do {
+                name = authority.freeName(base, names::contains);
+                names.add(name);
+            } while (isKnown(name));
+            fresh.add(authority.certify(name, role, volumes, key.toByteArray()));
+            return IssuedCertificates.encoded(fresh.getLast());
+        }
+
+        private boolean isKnown(String name) {
+            return issued.read(tables -> new KnownCertificates(tables, List.of()).has(name));
+        }
+
+        /** A restored database learns the names again from these files. */
+        void keepCopies() {
+            try {
+                for (X509Certificate each : fresh) {
+                    authority.keep(each);
+                }
+            } catch (IOException e) {
+                LOG.warn("No copy of a new certificate is kept: {}", e.toString());
+            }
+        }
     }
 }

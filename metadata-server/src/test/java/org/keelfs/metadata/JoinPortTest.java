@@ -1,78 +1,82 @@
-package org.keelfs.metadata.join;
+package org.keelfs.metadata;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.base.Clock;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.RevokeReply;
+import org.keelfs.wire.proto.MetadataProto.RevokeRequest;
 
 /** Hosts that join over real connections. */
+@Timeout(60)
 final class JoinPortTest {
     private static final int TIMEOUT_MS = 10_000;
-    private static final int METADATA_PORT = 7440;
-
-    private static final PeerIdentity ADMIN =
-            new PeerIdentity(Role.ADMIN, "admin", "", 0, Set.of());
 
     @TempDir Path directory;
-
-    private final Set<String> revoked = ConcurrentHashMap.newKeySet();
+    @AutoClose private TestServer server;
     private CertificateAuthority authority;
-    private JoinService service;
-    private JoinPort port;
+    private RpcClient admin;
     private int number;
 
     @BeforeEach
     void listen() throws IOException {
-        authority = CertificateAuthority.create(directory, "prod");
-        TlsIdentity identity = authority.issue("metadata1", Role.METADATA, List.of());
-        service =
-                new JoinService(
-                        authority,
-                        () -> Set.of("a-node2"),
-                        holder -> revoked.contains(holder.commonName()),
-                        Clock.SYSTEM,
-                        METADATA_PORT);
-        port =
-                new JoinPort(
-                        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                        service,
-                        () -> identity,
-                        Executors.newVirtualThreadPerTaskExecutor());
-        number = port.port();
+        server = new TestServer(directory);
+        authority = server.authority();
+        try (var free = new ServerSocket(0);
+                var other = new ServerSocket(0)) {
+            number = free.getLocalPort();
+            server.changed.put("raft-port", Integer.toString(other.getLocalPort()));
+        }
+        server.changed.put("join-port", Integer.toString(number));
+        server.changed.put("alert-mail", "root@example.org");
+        server.changed.put("sendmail", "/bin/true");
+        restart();
     }
 
-    @AfterEach
-    void close() throws IOException {
-        port.close();
+    private void restart() throws IOException {
+        server.restart();
+        admin = server.connect("admin", Role.ADMIN);
+    }
+
+    private void revoke(String name) throws IOException {
+        var request = RevokeRequest.newBuilder().setName(name).build();
+        RpcClient other = server.connect("admin2", Role.ADMIN);
+        assertEquals(
+                0,
+                TestServer.call(other, RpcMethod.REVOKE, request, RevokeReply.parser()).getErrno());
     }
 
     private OneTimeSecret invited(boolean onlyClient) {
@@ -80,15 +84,25 @@ final class JoinPortTest {
     }
 
     private OneTimeSecret invited(boolean nodes, List<String> volumes) {
+        return invited(InviteRequest.newBuilder().setNodes(nodes).addAllVolumes(volumes));
+    }
+
+    private OneTimeSecret invited(InviteRequest.Builder request) {
         OneTimeSecret secret = OneTimeSecret.random();
-        var request =
-                InviteRequest.newBuilder()
-                        .setProof(ByteString.copyFrom(secret.proof()))
-                        .setMinutes(1)
-                        .setNodes(nodes)
-                        .addAllVolumes(volumes);
-        assertEquals(number, service.invite(request.build(), ADMIN, number).getPort());
+        request.setProof(ByteString.copyFrom(secret.proof())).setMinutes(1);
+        var reply = TestServer.call(admin, RpcMethod.INVITE, request.build(), InviteReply.parser());
+        assertEquals(number, reply.getMembers(0).getJoinPort());
         return secret;
+    }
+
+    private static ByteString newKey() throws IOException {
+        return ByteString.copyFrom(KeyRequest.create().encoded());
+    }
+
+    private JoinConnection connect(String fingerprint, OneTimeSecret secret) throws IOException {
+        var address = InetSocketAddress.createUnresolved("127.0.0.1", number);
+        return JoinConnection.connect(
+                address, new JoinToken(List.of(address), fingerprint, secret), TIMEOUT_MS);
     }
 
     private JoinReply join(OneTimeSecret secret, int nodes) throws IOException {
@@ -108,8 +122,7 @@ final class JoinPortTest {
     private JoinReply send(OneTimeSecret secret, JoinRequest.Builder request) throws IOException {
         request.setProof(ByteString.copyFrom(secret.proof())).setHostname("a");
         String fingerprint = PeerIdentity.fingerprintOf(authority.certificate());
-        var token = new JoinToken("127.0.0.1", number, fingerprint, secret);
-        try (var connection = JoinConnection.connect(token, TIMEOUT_MS)) {
+        try (var connection = connect(fingerprint, secret)) {
             connection.send(request.build());
             return connection.receive(JoinReply.parser());
         }
@@ -121,6 +134,7 @@ final class JoinPortTest {
 
     @Test
     void anInvitationBringsCertificatesOnce() throws Exception {
+        var _ = authority.issue("a-node2", Role.NODE, List.of());
         OneTimeSecret secret = invited(false);
         JoinReply reply = join(secret, 2);
         assertEquals("", reply.getRefused());
@@ -129,26 +143,26 @@ final class JoinPortTest {
         assertEquals("a-node3", identity(reply.getNodeCertificates(1)).commonName());
         assertEquals(Role.NODE, identity(reply.getNodeCertificates(1)).role());
         assertEquals(Role.CLIENT, identity(reply.getClientCertificate()).role());
-        assertEquals(METADATA_PORT, reply.getMetadataPort());
+        assertEquals("metadata1", reply.getGroup().getLeader());
         assertTrue(join(secret, 1).getRefused().contains("was used"));
     }
 
     @Test
     void nobodyJoinsWithoutAnInvitation() throws IOException {
         assertTrue(join(OneTimeSecret.random(), 1).getRefused().contains("was used"));
-        assertTrue(join(invited(true), 1).getRefused().contains("clients only"));
+        assertTrue(join(invited(true), 1).getRefused().contains("not for storage nodes"));
         assertEquals("", join(invited(true), 0).getRefused());
     }
 
     @Test
     void aTokenForStorageNodesBringsNoClient() throws IOException {
-        assertTrue(join(invited(true, List.of()), 1).getRefused().contains("storage nodes only"));
+        assertTrue(join(invited(true, List.of()), 1).getRefused().contains("not for clients"));
     }
 
     @Test
     void theTokensOfARevokedAdministratorAreWorthless() throws IOException {
         OneTimeSecret secret = invited(false);
-        revoked.add("admin");
+        revoke("admin");
         assertEquals(0, join(secret, 1).getNodeCertificatesCount());
     }
 
@@ -160,41 +174,78 @@ final class JoinPortTest {
     @Test
     void aTokenRenewsAnExpiredCertificateOfItsRoleUnlessThatIsRevoked() throws Exception {
         TlsIdentity node = expired("a-node2", Role.NODE);
-        assertTrue(joinAgain(invited(true), node).getRefused().contains("clients only"));
+        assertTrue(joinAgain(invited(true), node).getRefused().contains("not for storage nodes"));
         assertEquals(0, joinAgain(invited(false), expired("root", Role.ADMIN)).getRenewedCount());
         ByteString renewed = joinAgain(invited(false), node).getRenewed(0);
         var fresh = TlsIdentity.certificateOf(renewed.toByteArray());
         fresh.checkValidity();
         assertEquals(node.certificate().getPublicKey(), fresh.getPublicKey());
         assertEquals(node.self().subject(), identity(renewed).subject());
-        revoked.add("a-node2");
+        revoke("a-node2");
         assertTrue(joinAgain(invited(false), node).getRefused().contains("revoked"));
     }
 
     @Test
     void aHostThatWasRefusedMayTryAgain() throws IOException {
         OneTimeSecret secret = invited(true);
-        assertTrue(join(secret, 1).getRefused().contains("clients only"));
+        assertTrue(join(secret, 1).getRefused().contains("not for storage nodes"));
         assertEquals("", join(secret, 0).getRefused());
         assertTrue(join(secret, 0).getRefused().contains("was used"));
     }
 
     @Test
-    void anInvitationEndsAfterItsTime() {
-        var invitations = new Invitations();
-        ByteString proof = ByteString.copyFrom(new byte[32]);
-        var request = InviteRequest.newBuilder().setProof(proof).setMinutes(1).build();
-        long minuteNs = 60_000_000_000L;
-        assertTrue(invitations.add(request, ADMIN, 0));
-        assertEquals(null, invitations.find(proof, minuteNs));
-        assertEquals(request, invitations.find(proof, minuteNs - 1).request());
+    void invitationsAndNamesSurviveARestartWithoutTheFiles() throws Exception {
+        OneTimeSecret used = invited(false);
+        OneTimeSecret open = invited(false);
+        assertEquals("a-node1", identity(join(used, 1).getNodeCertificates(0)).commonName());
+        // Another leader has no such file.
+        Files.delete(directory.resolve("pki/a-node1.crt"));
+        restart();
+        assertTrue(join(used, 1).getRefused().contains("was used"));
+        assertEquals("a-node2", identity(join(open, 1).getNodeCertificates(0)).commonName());
+    }
+
+    @Test
+    void aHostWhoseAnswerWasLostGetsTheSameOneAgain() throws IOException {
+        OneTimeSecret secret = invited(false);
+        var request = JoinRequest.newBuilder().addNodeKeys(newKey());
+        JoinReply first = send(secret, request);
+        restart();
+        assertEquals(1, first.getNodeCertificatesCount());
+        assertEquals(
+                first.getNodeCertificatesList(), send(secret, request).getNodeCertificatesList());
+    }
+
+    @Test
+    void onlyATokenForAMetadataServerBringsTheKeyOfTheAuthority() throws Exception {
+        var both = JoinRequest.newBuilder().setMetadataKey(newKey()).setAdminKey(newKey());
+        OneTimeSecret ordinary = invited(false);
+        JoinReply refused = send(ordinary, both);
+        assertTrue(refused.getRefused().contains("not for metadata servers"), refused.getRefused());
+        assertFalse(refused.hasSecrets());
+        assertNotEquals(
+                "", send(ordinary, JoinRequest.newBuilder().setAdminKey(newKey())).getRefused());
+        assertNotEquals("", joinAgain(ordinary, expired("metadata7", Role.METADATA)).getRefused());
+        assertFalse(join(ordinary, 1).hasSecrets());
+        assertFalse(send(ordinary, both).hasSecrets());
+
+        OneTimeSecret special = invited(InviteRequest.newBuilder().setMetadata(true));
+        JoinReply reply = send(special, both);
+        assertEquals("metadata2", identity(reply.getMetadataCertificate()).commonName());
+        assertEquals(Role.METADATA, identity(reply.getMetadataCertificate()).role());
+        assertEquals(Role.ADMIN, identity(reply.getAdminCertificate()).role());
+        assertArrayEquals(
+                authority.exportKey(), reply.getSecrets().getAuthorityKey().toByteArray());
+        assertEquals("root@example.org", reply.getSecrets().getAlertMail());
+        assertFalse(send(special, both.setMetadataKey(newKey())).hasSecrets());
     }
 
     @Test
     void aHostTrustsOnlyTheClusterOfItsToken() {
-        var token = new JoinToken("127.0.0.1", number, "00".repeat(32), OneTimeSecret.random());
+
         IOException refused =
-                assertThrows(IOException.class, () -> JoinConnection.connect(token, TIMEOUT_MS));
+                assertThrows(
+                        IOException.class, () -> connect("00".repeat(32), OneTimeSecret.random()));
         assertTrue(refused.getMessage().contains("another cluster"), refused.getMessage());
     }
 
@@ -211,16 +262,5 @@ final class JoinPortTest {
                 socket.close();
             }
         }
-    }
-
-    @Test
-    void openInvitationsHaveALimit() {
-        var invitations = new Invitations();
-        var request = InviteRequest.newBuilder().setMinutes(1);
-        for (int i = 0; i <= Invitations.OPEN_MAX; i++) {
-            request.setProof(ByteString.copyFromUtf8("proof" + i));
-            assertEquals(i < Invitations.OPEN_MAX, invitations.add(request.build(), ADMIN, 0));
-        }
-        assertTrue(invitations.add(request.build(), ADMIN, 60_000_000_000L));
     }
 }

@@ -1,0 +1,138 @@
+package org.keelfs.cli.cluster;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import javax.net.ssl.SSLHandshakeException;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.ThisHost;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.join.JoinConnection;
+import org.keelfs.join.JoinToken;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
+import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+
+/**
+ * Brings the request of a host that joins to the leading metadata server. A repeated request gets
+ * the same certificates, so the request is sent again after every failure. Not thread-safe.
+ */
+final class JoinClient {
+    private static final int TIMEOUT_MS = 10_000;
+
+    /** Long enough for an election, and for the storage nodes to register with the new leader. */
+    private static final long PATIENCE_SECONDS = 40;
+
+    private static final long PAUSE_MS = 250;
+
+    /** Join ports, the most promising one first. */
+    private final LinkedHashSet<InetSocketAddress> servers;
+
+    private final JoinToken token;
+
+    /** A server may have the request, or has asked for patience. */
+    private boolean reached;
+
+    /**
+     * The leader's answer.
+     *
+     * @param leaderHost as this host reaches the leader
+     * @param ownAddress of this host, as the leader sees it
+     */
+    record Admitted(JoinReply reply, String leaderHost, String ownAddress) {
+        /** The leader's port for mounts, nodes and commands. */
+        ConfigFiles.Metadata leader() throws IOException {
+            MetadataMember leader =
+                    leaderOf(reply.getGroup())
+                            .orElseThrow(() -> new IOException("the server names no leader"));
+            return new ConfigFiles.Metadata(leaderHost, leader.getPort());
+        }
+    }
+
+    JoinClient(JoinToken token) {
+        this.token = token;
+        this.servers = new LinkedHashSet<>(token.servers());
+    }
+
+    /** Throws a {@link CliException} when the leader refuses, or when no leader answers. */
+    Admitted ask(JoinRequest request) throws IOException, InterruptedException {
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
+        while (true) {
+            Map<InetSocketAddress, String> outcomes = new LinkedHashMap<>();
+            Admitted admitted = askEach(request, outcomes);
+            if (admitted != null) {
+                return admitted;
+            }
+            if (!reached || System.nanoTime() - deadlineNs > 0) {
+                String lines = String.join("; ", outcomes.values());
+                throw new CliException(
+                        ExitCode.UNREACHABLE,
+                        reached ? "no metadata server leads: " + lines : lines);
+            }
+            TimeUnit.MILLISECONDS.sleep(PAUSE_MS);
+        }
+    }
+
+    /** Asks each server once. Null: no server leads, and {@code outcomes} has the reasons. */
+    private @Nullable Admitted askEach(
+            JoinRequest request, Map<InetSocketAddress, String> outcomes) {
+        while (true) {
+            InetSocketAddress server =
+                    servers.stream()
+                            .filter(each -> !outcomes.containsKey(each))
+                            .findFirst()
+                            .orElse(null);
+            if (server == null) {
+                return null;
+            }
+            String name = Endpoints.of(server.getHostString(), server.getPort());
+            try (var connection = JoinConnection.connect(server, token, TIMEOUT_MS)) {
+                reached = true;
+                String ownAddress = ThisHost.lasting(connection.ownAddress());
+                connection.send(request);
+                JoinReply reply = connection.receive(JoinReply.parser());
+                if (!reply.getRefused().isEmpty()) {
+                    throw new CliException(ExitCode.REFUSED, reply.getRefused());
+                }
+                if (!reply.getRetry()) {
+                    return new Admitted(reply, server.getHostString(), ownAddress);
+                }
+                outcomes.put(server, name + " takes no calls now");
+                learn(reply.getGroup());
+            } catch (SSLHandshakeException e) {
+                outcomes.put(server, name + ": " + e.getMessage());
+            } catch (IOException e) {
+                outcomes.put(server, name + " does not answer: " + e.getMessage());
+                servers.addLast(server);
+            }
+        }
+    }
+
+    /** The leader may have joined after the token was made. */
+    private void learn(FindLeaderReply group) {
+        if (group.getMembersCount() > 1) {
+            leaderOf(group)
+                    .filter(leader -> leader.getJoinPort() != 0)
+                    .map(JoinClient::joinPortOf)
+                    .ifPresent(servers::addFirst);
+        }
+    }
+
+    static InetSocketAddress joinPortOf(MetadataMember member) {
+        return InetSocketAddress.createUnresolved(member.getHost(), member.getJoinPort());
+    }
+
+    private static Optional<MetadataMember> leaderOf(FindLeaderReply group) {
+        return group.getMembersList().stream()
+                .filter(each -> each.getName().equals(group.getLeader()))
+                .findAny();
+    }
+}

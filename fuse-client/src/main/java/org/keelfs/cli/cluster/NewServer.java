@@ -1,0 +1,172 @@
+package org.keelfs.cli.cluster;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.net.BindException;
+import java.net.InetSocketAddress;
+import java.net.ServerSocket;
+import java.nio.file.Files;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.ServerProcess;
+import org.keelfs.cli.host.Services;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.ConfigFile;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.security.pki.KeyRequest;
+import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
+import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.ServerSecrets;
+
+/** The metadata server that {@code cluster join --metadata} sets up on this host. */
+final class NewServer {
+    /** A host has one metadata server. The unit of systemd names this configuration. */
+    static final String CONFIG = "metadata1";
+
+    /** The ports for joining, for the dashboard and for Raft follow that of the server. */
+    static final int PORT_MAX = 65_532;
+
+    /** Enough for a start and a snapshot of some GB. */
+    private static final long MEMBER_SECONDS = 120;
+
+    private final ConfigFiles files;
+    private final @Nullable String host;
+    private final int port;
+    private final KeyRequest serverKey = KeyRequest.create();
+    private final KeyRequest adminKey = KeyRequest.create();
+
+    /**
+     * @param host null: the address with which this host reaches the leader
+     */
+    NewServer(ConfigFiles files, @Nullable String host, int port) throws IOException {
+        this.files = files;
+        this.host = host;
+        this.port = port;
+    }
+
+    /** The settings for the ports that follow that of a metadata server. */
+    static String otherPorts(int port) {
+        return "join-port: %d%ndashboard-port: %d%nraft-port: %d"
+                .formatted(port + 1, port + 2, port + 3);
+    }
+
+    /** Adds the keys to a request. Throws if a port is taken, so that the token is not wasted. */
+    void addTo(JoinRequest.Builder request) throws IOException {
+        for (int each = port; each <= port + 3; each++) {
+            try (var socket = new ServerSocket()) {
+                socket.bind(
+                        host == null
+                                ? new InetSocketAddress(each)
+                                : new InetSocketAddress(host, each));
+            } catch (BindException e) {
+                throw new CliException(
+                        ExitCode.IN_USE,
+                        "port %d: %s; --port chooses the first of four other ports"
+                                .formatted(each, e.getMessage()));
+            }
+        }
+        request.setMetadataKey(ByteString.copyFrom(serverKey.encoded()));
+        if (!Files.exists(files.paths().admin())) {
+            request.setAdminKey(ByteString.copyFrom(adminKey.encoded()));
+        }
+    }
+
+    /** Writes all files. The server's configuration is the last one, so it implies the others. */
+    void install(JoinClient.Admitted admitted, OneTimeSecret secret) throws IOException {
+        JoinReply reply = admitted.reply();
+        X509Certificate authority = ClusterJoin.certificate(reply.getAuthority());
+        List<MetadataMember> members = reply.getGroup().getMembersList();
+        String address = host == null ? admitted.ownAddress() : host;
+        PemFile.writeKey(
+                files.paths().pki().resolve("ca.key"),
+                reply.getSecrets().getAuthorityKey().toByteArray());
+        if (!reply.getPassword().isEmpty()) {
+            files.password(secret.decrypt(reply.getPassword().toByteArray()));
+        }
+        if (!reply.getAdminCertificate().isEmpty()) {
+            X509Certificate issued = ClusterJoin.certificate(reply.getAdminCertificate());
+            String admin = files.keep(new TlsIdentity(authority, issued, adminKey.key()), members);
+            files.admin(admin, new ConfigFiles.Metadata(address, port));
+        }
+        X509Certificate issued = ClusterJoin.certificate(reply.getMetadataCertificate());
+        String name = files.keep(new TlsIdentity(authority, issued, serverKey.key()), members);
+        files.metadata(CONFIG, name, address, port, otherPorts(port) + alerts(reply.getSecrets()));
+    }
+
+    private static String alerts(ServerSecrets secrets) {
+        var lines = new StringBuilder();
+        if (!secrets.getAlertWebhook().isEmpty()) {
+            lines.append("\nalert-webhook: ").append(ConfigFiles.quoted(secrets.getAlertWebhook()));
+        }
+        if (!secrets.getAlertMail().isEmpty()) {
+            lines.append("\nalert-mail: ").append(ConfigFiles.quoted(secrets.getAlertMail()));
+            lines.append("\nsendmail: ").append(ConfigFiles.quoted(secrets.getSendmail()));
+        }
+        return lines.toString();
+    }
+
+    /**
+     * Waits until the started server of this host is a member, and tells the user the outcome.
+     *
+     * @return false: the server is no member yet, and keeps trying
+     */
+    static boolean awaitMember(ConfigFiles files, Services services)
+            throws IOException, InterruptedException {
+        ServerProcess process = files.servers().getFirst();
+        String name = ConfigFiles.setting(process.config(), "name");
+        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(MEMBER_SECONDS);
+        try (var admin =
+                new AdminConnection(ConfigFile.load(files.paths().admin(), AdminConfig.class))) {
+            while (System.nanoTime() - deadlineNs < 0) {
+                services.check();
+                List<String> members = members(admin);
+                if (members.contains(name)) {
+                    System.err.printf(
+                            "%s is a member; the metadata servers are %s%n",
+                            name, String.join(", ", members));
+                    if (members.size() % 2 == 0) {
+                        System.err.printf(
+                                "%d servers survive no more failures than %d: add another one%n",
+                                members.size(), members.size() - 1);
+                    }
+                    return true;
+                }
+                AdminConnection.pause();
+            }
+        }
+        System.err.printf(
+                "%s is no member after %d s, and keeps trying; the other servers must reach %s. Its last message: %s%n",
+                name,
+                MEMBER_SECONDS,
+                Endpoints.of(
+                        ConfigFiles.setting(process.config(), "host"),
+                        Integer.parseInt(ConfigFiles.setting(process.config(), "raft-port"))),
+                services.lastMessage(process));
+        return false;
+    }
+
+    /** Empty while no server leads. */
+    private static List<String> members(AdminConnection admin) throws InterruptedException {
+        try {
+            return admin.status().getMembersList().stream()
+                    .map(each -> each.getMember().getName())
+                    .toList();
+        } catch (RpcException e) {
+            if (!AdminConnection.mayBeStarting(e)) {
+                throw e;
+            }
+            return List.of();
+        }
+    }
+}

@@ -1,0 +1,34 @@
+package org.keelfs.metadata.join;
+
+import java.util.List;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.namespace.AuthorityTables;
+import org.keelfs.namespace.CertificateRow;
+import org.keelfs.namespace.InvitationRow;
+import org.keelfs.namespace.Tables;
+
+/**
+ * Uses an invitation up, and records the certificates of its host, all or nothing. EAGAIN when the
+ * invitation or a name was taken while the certificates were signed.
+ *
+ * @param used the invitation with the request and the reply
+ * @param issued certificates with new names
+ */
+record AdmitCommand(InvitationRow used, List<CertificateRow> issued, List<CertificateRow> renewed)
+        implements MetadataCommand<Boolean> {
+    @Override
+    public Boolean apply(Tables tables) {
+        AuthorityTables rows = tables.authority();
+        InvitationRow present = rows.invitation(used.id());
+        if (present == null
+                || !present.isOpen()
+                || issued.stream().anyMatch(each -> rows.certificate(each.name()) != null)) {
+            throw new FsException(Errno.EAGAIN, "another host has joined meanwhile");
+        }
+        rows.putInvitation(used);
+        issued.forEach(rows::putCertificate);
+        return new RecordCommand(renewed).apply(tables);
+    }
+}

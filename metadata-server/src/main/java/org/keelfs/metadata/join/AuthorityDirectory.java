@@ -1,0 +1,83 @@
+package org.keelfs.metadata.join;
+
+import java.io.IOException;
+import java.nio.file.attribute.FileTime;
+import java.security.cert.X509Certificate;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.wire.MessageLimits;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds the certificates that commands or renewals have written to the directory of the authority.
+ * They must become rows, because another server may lead. Thread-safe.
+ */
+public final class AuthorityDirectory {
+    private static final Logger LOG = LoggerFactory.getLogger(AuthorityDirectory.class);
+
+    /** Makes rows of certificates. */
+    @FunctionalInterface
+    public interface Recorder {
+        /** Returns when the rows are committed. */
+        void record(List<X509Certificate> certificates) throws IOException;
+    }
+
+    private final CertificateAuthority authority;
+
+    /** By name: the time of the file that was passed last. */
+    private final Map<String, FileTime> passed = new HashMap<>();
+
+    public AuthorityDirectory(CertificateAuthority authority) {
+        this.authority = authority;
+    }
+
+    /** Passes new and changed certificates. After a failure the next call passes them again. */
+    public synchronized void passChanges(Recorder recorder) throws IOException {
+        Map<String, FileTime> times = new HashMap<>();
+        List<X509Certificate> batch = new ArrayList<>();
+        for (String name : authority.issuedNames()) {
+            X509Certificate changed = readIfChanged(name, times);
+            if (changed != null) {
+                batch.add(changed);
+            }
+            if (batch.size() == MessageLimits.RECORDED_CERTIFICATES_MAX) {
+                recorder.record(List.copyOf(batch));
+                batch.clear();
+                passed.putAll(times);
+            }
+        }
+        if (!batch.isEmpty()) {
+            recorder.record(batch);
+        }
+        passed.putAll(times);
+    }
+
+    private @Nullable X509Certificate readIfChanged(String name, Map<String, FileTime> times) {
+        try {
+            FileTime time = authority.writtenAt(name);
+            if (time.equals(passed.get(name))) {
+                return null;
+            }
+            times.put(name, time);
+            X509Certificate certificate = authority.issued(name);
+            // The row of a certificate from a wrong clock would outrank all that follow it.
+            if (certificate == null
+                    || certificate.getNotBefore().toInstant().isAfter(Instant.now())) {
+                times.remove(name);
+                return null;
+            }
+            var _ = authority.holderOf(certificate);
+            return certificate;
+        } catch (IOException e) {
+            // One bad file must prevent neither the list nor a revocation.
+            LOG.warn("The certificate of '{}' cannot be read: {}", name, e.toString());
+            return null;
+        }
+    }
+}

@@ -1,0 +1,183 @@
+package org.keelfs.metadata.join;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.security.cert.CertificateEncodingException;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.namespace.CertificateRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.TlsIdentity;
+
+/**
+ * The rows of issued certificates during one term, for threads that may wait. Thread-safe. A method
+ * throws an {@link RpcException} when the term has ended or the log does not commit.
+ */
+public final class IssuedCertificates {
+    /** The executor of a term that has ended runs no task. A leader steps down sooner. */
+    private static final long WAIT_SECONDS = 8;
+
+    private final ServiceContext context;
+    private final @Nullable CertificateAuthority authority;
+    private final @Nullable AuthorityDirectory directory;
+
+    /**
+     * @param authority null: this server has none
+     */
+    public IssuedCertificates(ServiceContext context, @Nullable CertificateAuthority authority) {
+        this.context = context;
+        this.authority = authority;
+        this.directory = authority == null ? null : new AuthorityDirectory(authority);
+    }
+
+    /** Records the certificates that have appeared in this server's directory. */
+    public void recordDirectory() throws IOException {
+        if (directory != null) {
+            directory.passChanges(this::record);
+        }
+    }
+
+    /** Records certificates of this cluster. They are committed on return. */
+    void record(List<X509Certificate> certificates) throws IOException {
+        commit(new RecordCommand(rowsOf(certificates)));
+    }
+
+    /**
+     * Renews a certificate of the caller.
+     *
+     * @param certificate DER, as is the result
+     * @throws IOException with the reason for a refusal
+     */
+    byte[] renew(PeerIdentity caller, byte[] certificate) throws IOException {
+        X509Certificate old = decoded(certificate);
+        if (!authorityOrThrow().holderOf(old).subject().equals(caller.subject())) {
+            throw new IOException("this certificate has another holder");
+        }
+        X509Certificate fresh = signRenewal(old);
+        record(List.of(fresh));
+        return encoded(fresh).toByteArray();
+    }
+
+    /** Signs the next certificate, unless any server has issued a later one for another key. */
+    synchronized X509Certificate signRenewal(X509Certificate old) throws IOException {
+        CertificateRow present = rowOf(old);
+        CertificateRow last = read(tables -> tables.authority().certificate(present.name()));
+        if (last != null
+                && last.issuedMs() > present.issuedMs()
+                && !Arrays.equals(last.keyHash(), present.keyHash())) {
+            throw new IOException(
+                    "a later certificate has replaced this one of '" + present.name() + "'");
+        }
+        return authorityOrThrow().renew(old);
+    }
+
+    CertificateAuthority authorityOrThrow() throws IOException {
+        if (authority == null) {
+            throw new IOException(
+                    "the metadata server has no authority: issue certificates by hand");
+        }
+        return authority;
+    }
+
+    /** Reads the tables on the service's executor. */
+    <T extends @Nullable Object> T read(Function<Tables, T> reader) {
+        return await(
+                CompletableFuture.supplyAsync(
+                        () -> context.log().read(reader), context.executor()));
+    }
+
+    /** Returns when the command is committed. */
+    void commit(MetadataCommand<Boolean> command) {
+        var _ =
+                await(
+                        CompletableFuture.completedFuture(command)
+                                .thenComposeAsync(context.log()::submitSynced, context.executor()));
+    }
+
+    /** Returns when all that {@link #read} has returned is committed. */
+    void commitRead() {
+        var _ =
+                await(
+                        CompletableFuture.completedFuture(context.log())
+                                .thenComposeAsync(MetadataLog::syncRead, context.executor()));
+    }
+
+    private static <T extends @Nullable Object> T await(CompletableFuture<T> future) {
+        try {
+            return future.orTimeout(WAIT_SECONDS, TimeUnit.SECONDS).join();
+        } catch (CompletionException e) {
+            if (Futures.cause(e) instanceof FsException refused) {
+                throw refused;
+            }
+            throw new RpcException(
+                    RpcStatus.UNREACHABLE, "the log does not commit: " + Futures.cause(e));
+        }
+    }
+
+    static List<CertificateRow> rowsOf(List<X509Certificate> certificates) throws IOException {
+        List<CertificateRow> rows = new ArrayList<>();
+        for (X509Certificate each : certificates) {
+            rows.add(rowOf(each));
+        }
+        return rows;
+    }
+
+    private static CertificateRow rowOf(X509Certificate certificate) throws IOException {
+        try {
+            PeerIdentity holder = PeerIdentity.of(certificate);
+            return new CertificateRow(
+                    holder.commonName(),
+                    holder.role().name().toLowerCase(Locale.ROOT),
+                    holder.issuedMs(),
+                    certificate.getNotAfter().getTime(),
+                    sha256(certificate.getPublicKey().getEncoded()));
+        } catch (CertificateException e) {
+            throw new IOException("a certificate names no holder", e);
+        }
+    }
+
+    static X509Certificate decoded(byte[] certificate) throws IOException {
+        try {
+            return TlsIdentity.certificateOf(certificate);
+        } catch (CertificateException e) {
+            throw new IOException("a certificate is garbled", e);
+        }
+    }
+
+    /** A certificate in DER. */
+    public static ByteString encoded(X509Certificate certificate) throws IOException {
+        try {
+            return ByteString.copyFrom(certificate.getEncoded());
+        } catch (CertificateEncodingException e) {
+            throw new IOException("a certificate has no encoding", e);
+        }
+    }
+
+    static byte[] sha256(byte[] bytes) {
+        try {
+            return MessageDigest.getInstance("SHA-256").digest(bytes);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+    }
+}
