@@ -95,7 +95,8 @@ public final class Proposer {
                     layer.bytes += ROW_BYTES + key.length + (value == null ? 0 : value.length);
                 });
         if (layer.bytes > before) {
-            layer.position = ++appliedPosition;
+            layer.position = appliedPosition + 1;
+            appliedPosition = layer.position;
             if (!gathers) {
                 layers.add(layer);
             }
