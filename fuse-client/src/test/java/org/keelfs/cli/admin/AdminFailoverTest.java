@@ -107,7 +107,8 @@ final class AdminFailoverTest {
         }
         MessageLite answer = (server == 1 ? before : after).poll();
         if (answer == null) {
-            leader++;
+            int next = leader + 1; // One thread writes.
+            leader = next;
         } else {
             call.reply(answer);
         }

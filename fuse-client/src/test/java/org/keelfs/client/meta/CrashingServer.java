@@ -96,25 +96,27 @@ final class CrashingServer implements RpcCaller {
             requestMs = random.nextInt(DELAY_MAX_MS);
             answerMs = random.nextInt(DELAY_MAX_MS);
         }
-        answers.schedule(
-                () -> {
-                    try {
-                        MessageLite reply;
-                        long process;
-                        synchronized (this) {
-                            reply = answer(method, body);
-                            process = incarnation;
-                        }
-                        answers.schedule(
-                                () -> syncAndSend(process, reply, answer),
-                                answerMs,
-                                TimeUnit.MILLISECONDS);
-                    } catch (RpcException e) {
-                        answer.completeExceptionally(e);
-                    }
-                },
-                requestMs,
-                TimeUnit.MILLISECONDS);
+        var _ =
+                answers.schedule(
+                        () -> {
+                            try {
+                                MessageLite reply;
+                                long process;
+                                synchronized (this) {
+                                    reply = answer(method, body);
+                                    process = incarnation;
+                                }
+                                var _ =
+                                        answers.schedule(
+                                                () -> syncAndSend(process, reply, answer),
+                                                answerMs,
+                                                TimeUnit.MILLISECONDS);
+                            } catch (RpcException e) {
+                                answer.completeExceptionally(e);
+                            }
+                        },
+                        requestMs,
+                        TimeUnit.MILLISECONDS);
         return answer;
     }
 
@@ -125,10 +127,11 @@ final class CrashingServer implements RpcCaller {
             return;
         }
         synced = log.size();
-        answers.schedule(
-                () -> answer.complete(Replies.of(reply).join()),
-                random.nextInt(DELAY_MAX_MS),
-                TimeUnit.MILLISECONDS);
+        var _ =
+                answers.schedule(
+                        () -> answer.complete(Replies.of(reply).join()),
+                        random.nextInt(DELAY_MAX_MS),
+                        TimeUnit.MILLISECONDS);
     }
 
     private synchronized MessageLite answer(RpcMethod method, MessageLite body) {
