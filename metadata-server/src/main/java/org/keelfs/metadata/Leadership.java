@@ -54,7 +54,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     private volatile @Nullable Serving serving;
 
     /** Null on a single server. */
-    private volatile @Nullable Membership membership;
+    private volatile @Nullable GroupMembership membership;
 
     private volatile @Nullable RpcServer listener;
 
@@ -62,8 +62,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         this.parts = parts;
         this.config = parts.config();
         try {
-            if (Membership.isWanted(config)) {
-                Membership member = new Membership(parts, host(), removed);
+            if (GroupMembership.isWanted(config)) {
+                GroupMembership member = new GroupMembership(parts, host(), removed);
                 membership = member;
                 member.start();
             } else {
@@ -93,7 +93,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     /** Uses another certificate at the Raft port. */
     void renew(TlsIdentity identity) throws IOException {
-        Membership member = membership;
+        GroupMembership member = membership;
         if (member != null) {
             member.renew(identity);
         }
@@ -131,13 +131,13 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                 parts.onFatal());
     }
 
-    private Membership.@Nullable Started started() {
-        Membership member = membership;
+    private GroupMembership.@Nullable Started started() {
+        GroupMembership member = membership;
         return member == null ? null : member.started();
     }
 
     private void supervise() {
-        Membership.Started started = started();
+        GroupMembership.Started started = started();
         if (started == null || listener == null || thread.isShutdown()) {
             return;
         }
@@ -217,7 +217,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     @Override
     public FindLeaderReply view() {
         var view = FindLeaderReply.newBuilder();
-        Membership.Started started = started();
+        GroupMembership.Started started = started();
         if (started != null) {
             RaftMember raft = started.raft();
             view.addAllMembers(raft.members()).setGroup(raft.group()).setLeader(raft.leader());
@@ -234,7 +234,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public List<MemberStatus> status() {
-        Membership.Started started = started();
+        GroupMembership.Started started = started();
         if (started != null) {
             return started.raft().status();
         }
@@ -249,7 +249,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     @Override
     public void onRequest(RpcRequest rpc) {
         Serving now = serving;
-        Membership.Started started = started();
+        GroupMembership.Started started = started();
         RpcMethod method = rpc.method();
         if (method == RpcMethod.FIND_LEADER) {
             rpc.reply(view());
@@ -281,9 +281,9 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
             rpc.reply(AddMemberReply.getDefaultInstance());
             return;
         }
-        Membership member;
+        GroupMembership member;
         try {
-            member = new Membership(parts, host(), removed);
+            member = new GroupMembership(parts, host(), removed);
         } catch (IOException | RuntimeException e) {
             rpc.reply(
                     AddMemberReply.newBuilder()
@@ -307,8 +307,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     public void close() {
         thread.close();
         end();
-        Membership member = membership;
-        Membership.Started started = started();
+        GroupMembership member = membership;
+        GroupMembership.Started started = started();
         if (started != null) {
             started.raft().handOver();
         }

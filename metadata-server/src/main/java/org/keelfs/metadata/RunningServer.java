@@ -43,7 +43,7 @@ public final class RunningServer implements AutoCloseable {
         this.config = config;
         try {
             TlsIdentity identity = readIdentity();
-            var _ = Membership.isWanted(config); // Refuses before anything is written.
+            var _ = GroupMembership.isWanted(config); // Refuses before anything is written.
             Files.createDirectories(config.dataDir());
             lock(config.dataDir());
             BackupParts.deleteCheckpoints(config);

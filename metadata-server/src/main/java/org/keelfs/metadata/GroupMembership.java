@@ -43,13 +43,16 @@ import org.slf4j.LoggerFactory;
  * The life of a server in its group: it founds or joins the group, follows the revocations, and
  * notices its removal. Thread-safe.
  */
-final class Membership implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Membership.class);
+final class GroupMembership implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(GroupMembership.class);
     private static final long STEP_MS = 250;
     private static final long CALL_MS = 10_000;
 
     /** A member that has had no leader for this long asks whether it is still a member. */
     private static final long LEADERLESS_NS = 2_000_000_000L;
+
+    /** A new server logs no failed call for this long. */
+    private static final long QUIET_NS = 10_000_000_000L;
 
     /** The parts of a server whose Raft runs. */
     record Started(RaftMember raft, MemberChanges changes) {}
@@ -76,7 +79,7 @@ final class Membership implements AutoCloseable {
      * @param removed completed when the group has removed this server
      * @throws IOException with a message of one line
      */
-    Membership(ServerParts parts, RaftMember.Host host, CompletableFuture<Void> removed)
+    GroupMembership(ServerParts parts, RaftMember.Host host, CompletableFuture<Void> removed)
             throws IOException {
         this.parts = parts;
         this.config = parts.config();
@@ -172,12 +175,18 @@ final class Membership implements AutoCloseable {
             MemberFile member = file;
             Started running = started;
             if (member == null || running == null || member.stage() == MemberFile.Stage.JOINING) {
+                if (running != null && running.raft.isRemoved()) {
+                    throw new IOException(
+                            "the group has given up adding this server; start it again");
+                }
                 join(leader, member);
             } else {
                 watch(leader, member, running.raft);
             }
         } catch (RpcException e) {
-            if (file == null || file.stage() == MemberFile.Stage.JOINING) {
+            // The first server closes its connections when it begins the group.
+            boolean late = System.nanoTime() - ledNs > QUIET_NS;
+            if (late && (file == null || file.stage() == MemberFile.Stage.JOINING)) {
                 limited.say("unanswered", config.name() + " is no member yet: " + e.getMessage());
             }
         } catch (IOException | RuntimeException | Error e) {
