@@ -7,6 +7,18 @@ groups:
         expr: up{job="keelfs"} == 0
         for: 1m
         annotations: { summary: "The metadata server {{ $labels.instance }} does not answer" }
+      - alert: KeelfsNoLeader
+        expr: max by (job) (keelfs_metadata_leader) == 0
+        for: 1m
+        annotations: { summary: "No metadata server leads: start a majority of them" }
+      - alert: KeelfsMetadataServerSilent
+        expr: keelfs_metadata_member_up == 0
+        for: 1m
+        annotations: { summary: "Metadata server {{ $labels.server }} does not answer the leader" }
+      - alert: KeelfsMetadataServerBehind
+        expr: keelfs_metadata_member_lag_entries >= 5000
+        for: 10m
+        annotations: { summary: "Metadata server {{ $labels.server }} is {{ $value }} log entries behind" }
       - alert: KeelfsNotHealthy
         expr: keelfs_cluster_problems > 0
         for: 10m

@@ -130,6 +130,16 @@ function changes(node) {
     button('maintenance', 'Maintenance', `Announce one hour of maintenance for ${name}? Its chunks are not copied when it is silent.`));
 }
 
+function showServers(servers) {
+  fill($('servers'), servers.map((server) => [
+    server.name,
+    server.address,
+    server.role === 'silent' ? [`silent for ${Math.round(server.silentSeconds)} s`, 'bad'] : [server.role, 'good'],
+    server.lagEntries.toLocaleString('en'),
+    server.diskFull ? ['full', 'bad'] : '-',
+  ]));
+}
+
 function showMounts(mounts) {
   fill($('mounts'), mounts.map((mount) => {
     const all = Object.entries(mount.operations);
@@ -225,6 +235,7 @@ async function start() {
     showHealth(view);
     showFigures(view);
     showNodes(view.cluster);
+    showServers(view.cluster.metadataServers);
     showMounts(view.cluster.busiestMounts);
     showEvents(view.events);
     if (!samples.length || samples.at(-1).atMs < view.atMs) samples.push({ atMs: view.atMs, operations: view.operations });
@@ -233,7 +244,7 @@ async function start() {
   };
   setInterval(() => {
     const seconds = Math.round((Date.now() - last) / 1000);
-    $('age').textContent = !last ? '' : seconds > 15 ? `No update for ${seconds} s: is the metadata server up?` : 'Live';
+    $('age').textContent = !last ? '' : seconds > 15 ? `No update for ${seconds} s: the server is down or does not lead. Run: keelfs dashboard` : 'Live';
   }, 1000);
 }
 

@@ -40,6 +40,15 @@ public enum Metric {
     METADATA_SESSIONS("keelfs_metadata_sessions", "Mounts that have a session"),
     METADATA_LEASES("keelfs_metadata_leases", "Leases that mounts hold"),
     METADATA_RECALLS("keelfs_metadata_recalls", "Leases that the server recalled"),
+    METADATA_LEADER("keelfs_metadata_leader", "1: this metadata server leads; 0: it does not"),
+    MEMBER_UP(
+            "keelfs_metadata_member_up",
+            "1: the metadata server leads, or answers the leader",
+            "server"),
+    MEMBER_LAG(
+            "keelfs_metadata_member_lag_entries",
+            "Committed log entries that the metadata server has not confirmed",
+            "server"),
     CLUSTER_CHUNKS("keelfs_cluster_chunks", "Chunks of all files"),
     CLUSTER_UNDER_REPLICATED(
             "keelfs_cluster_under_replicated_chunks",

@@ -67,6 +67,11 @@ public interface Tables extends NamespaceTables {
 
     void putRevocation(RevocationRow row);
 
+    // ---- monitoring
+
+    /** Sent alerts, the history of the space, and the key of the metrics. */
+    MonitorTables monitor();
+
     // ---- restores
 
     /** The secret that signs capabilities and marks, or null before the first start. */

@@ -14,6 +14,7 @@ import org.keelfs.base.Invariant;
  * REPLY session:8 sequence:8    CLUSTER 1 volume:4, 2 node:4, 3 counter:1, 4 name
  * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
  *                               CLUSTER 8 name, 9 hash:32
+ *                               CLUSTER 20, 21, 22 seconds:8
  * </pre>
  */
 final class Keys {
@@ -28,6 +29,9 @@ final class Keys {
     static final byte SECRET = 7;
     static final byte CERTIFICATE = 8;
     static final byte INVITATION = 9;
+    static final byte METRICS_KEY = 20;
+    static final byte SENT_ALERTS = 21;
+    static final byte SPACE = 22;
 
     private Keys() {}
 

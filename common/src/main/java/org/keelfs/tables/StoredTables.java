@@ -16,6 +16,7 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RevocationRow;
@@ -408,6 +409,11 @@ public final class StoredTables implements Tables {
     @Override
     public void putCounter(Counter counter, long value) {
         keys.put(Family.CLUSTER, Keys.counter(counter.ordinal()), Keys.of(value));
+    }
+
+    @Override
+    public MonitorTables monitor() {
+        return new StoredMonitor(keys);
     }
 
     @Override

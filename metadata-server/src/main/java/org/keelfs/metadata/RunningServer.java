@@ -53,11 +53,19 @@ public final class RunningServer implements AutoCloseable {
                             new RpcTransport(
                                     identity,
                                     RpcConfig.DEFAULT.withEventLoops(config.eventLoops())));
+            var monitoring = open.add(new ServerMonitoring(config, this::readIdentity, transport));
             var authority = new AuthorityParts(config, transport);
             var parts =
                     new ServerParts(
-                            config, this::readIdentity, transport, disk, authority, onFatal);
+                            config,
+                            this::readIdentity,
+                            transport,
+                            monitoring,
+                            disk,
+                            authority,
+                            onFatal);
             leadership = open.add(new Leadership(parts));
+            monitoring.start(leadership);
             var port = new InetSocketAddress(config.host(), config.port());
             RpcServer server =
                     open.add(transport.listen(port, RpcAuthority.METADATA_SERVER, leadership));

@@ -16,6 +16,7 @@ record ServerParts(
         MetadataConfig config,
         Supplier<TlsIdentity> identity,
         RpcTransport transport,
+        ServerMonitoring monitoring,
         ServerDisk disk,
         AuthorityParts authority,
         Consumer<Throwable> onFatal) {}

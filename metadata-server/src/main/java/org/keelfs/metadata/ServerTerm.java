@@ -2,8 +2,6 @@ package org.keelfs.metadata;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -64,7 +62,6 @@ import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
-import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.metrics.RpcMetrics;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.NodeRow;
@@ -145,7 +142,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
             var _ = LogMarks.takeBack(log, StartNote.revocations(config));
             RpcHandler service = wire(new Base(log, this::execute, keys, parts.disk()));
-            this.calls = opened(new TermCalls(monitored(service, this::execute)));
+            Supplier<String> metrics = () -> scrape(this::execute, meters);
+            var monitored = opened(new MonitorParts(parts, log, service, meters, metrics));
+            this.calls = opened(new TermCalls(monitored));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -418,22 +417,6 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         meters.gauge(Metric.METADATA_LEASES, table::leaseCount);
         meters.counter(Metric.METADATA_RECALLS, leases::recallCount);
         meters.counter(Metric.METADATA_COMMANDS, submits::commandCount);
-    }
-
-    /** Watches the cluster, and takes the calls for the service. */
-    private RpcHandler monitored(RpcHandler service, Executor executor) throws IOException {
-        Supplier<String> metrics = () -> scrape(executor, meters);
-        if (config.metricsPort() > 0) {
-            opened(
-                    new MetricsEndpoint(
-                            new InetSocketAddress(
-                                    InetAddress.getLoopbackAddress(), config.metricsPort()),
-                            Executors.newThreadPerTaskExecutor(
-                                    Thread.ofVirtual().name("keelfs-metrics-", 0).factory()),
-                            metrics));
-        }
-        return opened(
-                new MonitorParts(config, identity, transport::isRevoked, service, meters, metrics));
     }
 
     /** The numbers belong to the executor, so they are read there. */

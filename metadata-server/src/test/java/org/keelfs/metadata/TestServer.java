@@ -121,6 +121,7 @@ final class TestServer implements AutoCloseable {
                         config,
                         () -> identity,
                         transport,
+                        parts.add(new ServerMonitoring(config, () -> identity, transport)),
                         new ServerDisk(config.dataDir(), 0),
                         new AuthorityParts(config, transport),
                         fatal::set);

@@ -1,9 +1,12 @@
 package org.keelfs.cli.admin;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.wire.proto.MetadataProto.DashboardReply;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -44,9 +47,28 @@ public final class DashboardCommand implements Callable<Integer> {
                             static_configs:
                               - targets: ["%s"]
                         """,
-                        reply.getMetricsToken(), address);
+                        reply.getMetricsToken(), String.join("\", \"", targets(server, address)));
             }
             return ExitCode.OK;
         }
+    }
+
+    /** Each server may become the leader, which has the metrics of the cluster. */
+    private static List<String> targets(AdminConnection server, String leader)
+            throws InterruptedException {
+        List<String> targets = new ArrayList<>();
+        for (MemberStatus each : server.status().getMembersList()) {
+            var member = each.getMember();
+            if (each.getLeader()) {
+                targets.add(leader);
+            } else if (member.getDashboardPort() > 0) {
+                targets.add(Endpoints.of(member.getHost(), member.getDashboardPort()));
+            } else {
+                System.err.printf(
+                        "warning: %s is left out: it has no fixed dashboard-port%n",
+                        member.getName());
+            }
+        }
+        return targets;
     }
 }

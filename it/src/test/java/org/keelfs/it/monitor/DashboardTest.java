@@ -30,6 +30,9 @@ import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.metadata.store.RocksStore;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.namespace.MonitorTables.SpacePoint;
 import org.openqa.selenium.Keys;
 
 /**
@@ -96,12 +99,19 @@ final class DashboardTest {
         long used = total - NODES * disk.getUsableSpace();
         long daily = (total - used) / DAYS_LEFT;
         long now = System.currentTimeMillis() / 1_000;
-        var lines = new ArrayList<String>();
-        for (int day = DAYS; day > 0; day--) {
-            long then = Math.max(0, used - day * daily);
-            lines.add((now - day * 86_400L) + "," + then + "," + total);
+        try (var database = RocksStore.open(store.resolve("store"), StoreBudget.SMALL)) {
+            for (int day = DAYS; day > 0; day--) {
+                long then = Math.max(0, used - day * daily);
+                var point = new SpacePoint(now - day * 86_400L, then, total);
+                var _ =
+                        database.change(
+                                tables -> {
+                                    tables.monitor().putSpacePoint(point);
+                                    return true;
+                                });
+            }
+            database.sync();
         }
-        Files.write(store.resolve("space-history"), lines);
     }
 
     private String link() {
@@ -153,6 +163,12 @@ final class DashboardTest {
             cluster.resume("mount2");
         }
         assertEquals("there", hangs.join(SHELL).orThrow());
+    }
+
+    @Test
+    void whichMetadataServerLeads() {
+        browser.await("#servers tbody td:nth-child(1)", "metadata1");
+        browser.await("#servers tbody td:nth-child(3)", "leader");
     }
 
     @Test

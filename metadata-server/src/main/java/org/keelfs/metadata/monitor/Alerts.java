@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import org.keelfs.namespace.MonitorTables.SentAlert;
 import org.keelfs.report.Concern;
 
 /**
@@ -22,7 +23,7 @@ final class Alerts {
      * @param lastMs when it was seen last
      * @param told whether its alert was sent
      */
-    record Known(String text, long sinceMs, long lastMs, boolean told) {}
+    private record Known(String text, long sinceMs, long lastMs, boolean told) {}
 
     /**
      * An alert to send.
@@ -34,13 +35,13 @@ final class Alerts {
     private final Map<String, Known> known = new TreeMap<>();
 
     /**
-     * @param told alerts that were sent before this server started
-     * @param nowMs the start of this server, milliseconds since 1970
+     * @param told alerts that were sent before this term began
+     * @param nowMs the start of this term, milliseconds since 1970
      */
-    Alerts(Map<String, Known> told, long nowMs) {
+    Alerts(List<SentAlert> told, long nowMs) {
         // The nodes have not reported yet. So a matter that is missing now need not be over.
         told.forEach(
-                (key, was) -> known.put(key, new Known(was.text, was.sinceMs, nowMs, was.told)));
+                was -> known.put(was.key(), new Known(was.text(), was.sinceMs(), nowMs, true)));
     }
 
     /** Returns what to send now. */
@@ -77,9 +78,15 @@ final class Alerts {
     }
 
     /** Matters whose alert was sent, and that are not over. */
-    Map<String, Known> told() {
-        var told = new TreeMap<>(known);
-        told.values().removeIf(matter -> !matter.told);
-        return told;
+    List<SentAlert> told() {
+        return known.entrySet().stream()
+                .filter(each -> each.getValue().told)
+                .map(
+                        each ->
+                                new SentAlert(
+                                        each.getKey(),
+                                        each.getValue().text,
+                                        each.getValue().sinceMs))
+                .toList();
     }
 }

@@ -39,9 +39,13 @@ final class ClusterEvents {
         StatusReply old = before;
         before = now;
         if (old == null) {
-            add("the metadata server has started");
+            add(
+                    now.getMembersCount() > 1
+                            ? "this metadata server has become the leader"
+                            : "the metadata server has started");
             return;
         }
+        compareMembers(old, now);
         compareNodes(old, now);
         compareMounts(old, now);
         boolean healed = old.getHealingMs() > 0 && now.getHealingMs() == 0;
@@ -50,6 +54,22 @@ final class ClusterEvents {
         } else if (healed) {
             add("healing has ended");
         }
+    }
+
+    private void compareMembers(StatusReply old, StatusReply now) {
+        Map<String, String> roles = new HashMap<>();
+        ClusterReport.metadataServers(old).forEach(each -> roles.put(each.name(), each.role()));
+        for (var server : ClusterReport.metadataServers(now)) {
+            String earlier = roles.remove(server.name());
+            if (!server.role().equals(earlier)) {
+                String change =
+                        earlier == null
+                                ? "has joined"
+                                : server.role().equals("silent") ? "is silent" : "answers again";
+                add("metadata server " + server.name() + " " + change);
+            }
+        }
+        roles.keySet().forEach(gone -> add("metadata server " + gone + " is removed"));
     }
 
     private void compareNodes(StatusReply old, StatusReply now) {

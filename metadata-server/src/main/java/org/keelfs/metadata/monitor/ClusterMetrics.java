@@ -13,6 +13,7 @@ import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -39,6 +40,10 @@ public record ClusterMetrics(Monitor monitor) {
                                 this::totalBytes,
                                 "free",
                                 () -> monitor.status().getFreeBytes())));
+        meters.gauge(Metric.METADATA_LEADER, () -> 1);
+        meters.gauges(
+                Metric.MEMBER_UP, () -> members(each -> ClusterHealth.isSilent(each) ? 0 : 1));
+        meters.gauges(Metric.MEMBER_LAG, () -> members(MemberStatus::getLagEntries));
         meters.gauges(Metric.NODE_UP, () -> nodes(node -> node.getAlive() ? 1 : 0));
         meters.gauges(Metric.NODE_THROUGHPUT, () -> nodes(NodeStatus::getBytesPerSecond));
         meters.gauges(Metric.NODE_FSYNC_P99, () -> nodes(node -> node.getSyncP99Us() / 1e6));
@@ -70,6 +75,11 @@ public record ClusterMetrics(Monitor monitor) {
     private Stream<Sample> nodes(ToDoubleFunction<NodeStatus> value) {
         return monitor.status().getNodesList().stream()
                 .map(node -> new Sample(value.applyAsDouble(node), name(node)));
+    }
+
+    private Stream<Sample> members(ToDoubleFunction<MemberStatus> value) {
+        return monitor.status().getMembersList().stream()
+                .map(each -> new Sample(value.applyAsDouble(each), each.getMember().getName()));
     }
 
     private Stream<Sample> spaces() {

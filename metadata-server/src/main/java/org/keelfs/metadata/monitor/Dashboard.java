@@ -5,18 +5,12 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Path;
-import java.security.GeneralSecurityException;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.Executor;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import javax.net.ssl.SSLSocket;
-import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
@@ -24,8 +18,6 @@ import org.keelfs.port.OpenPort;
 import org.keelfs.port.WebCall;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.PeerIdentity;
-import org.keelfs.security.tls.PresentCertificate;
-import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
@@ -35,12 +27,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the dashboard to browsers, and all metrics to Prometheus, over HTTPS. Everything but the
+ * Serves the dashboard to browsers, and all metrics to Prometheus, for one term. Everything but the
  * login needs a cookie or the metrics' token. Thread-safe.
  */
-public final class Dashboard implements AutoCloseable {
+public final class Dashboard {
     private static final Logger LOG = LoggerFactory.getLogger(Dashboard.class);
 
+    static final String METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
     private static final String COOKIE = "keelfs-dashboard";
     private static final String BEARER = "Bearer ";
 
@@ -61,46 +54,22 @@ public final class Dashboard implements AutoCloseable {
     private final DashboardLogins logins;
 
     private final ObjectMapper json = new ObjectMapper();
-    private final SSLSocketFactory tls;
-    private final OpenPort port;
 
     /**
-     * Starts to listen.
-     *
-     * @param identity the present certificate of the server
      * @param revoked whether the certificate of this holder is revoked
-     * @param keyFile has the key of the tokens for Prometheus; made if it is not there
      * @param metrics text for Prometheus
-     * @param threads runs tasks that wait, each on a thread of its own
-     * @throws IOException with a message of one line, when the address cannot be used
      */
     public Dashboard(
-            InetSocketAddress address,
-            Supplier<TlsIdentity> identity,
             Predicate<PeerIdentity> revoked,
-            Path keyFile,
+            MonitorRows rows,
             Monitor monitor,
             OwnCalls calls,
-            Supplier<String> metrics,
-            Executor threads)
-            throws IOException {
+            Supplier<String> metrics) {
         this.monitor = monitor;
         this.calls = calls;
         this.metrics = metrics;
         this.logins = new DashboardLogins(revoked);
-        this.metricsTokens = new MetricsTokens(logins.secretIn(keyFile), revoked);
-        try {
-            tls = new PresentCertificate(identity).context().getSocketFactory();
-            port = new OpenPort(address, threads, this::serve);
-        } catch (IOException e) {
-            throw new IOException("dashboard-port: " + address + ": " + e.getMessage(), e);
-        } catch (GeneralSecurityException e) {
-            throw new IOException("the dashboard has no TLS: " + e.getMessage(), e);
-        }
-    }
-
-    public int port() {
-        return port.address().getPort();
+        this.metricsTokens = new MetricsTokens(rows.metricsKey(), revoked);
     }
 
     /** Token of an administrator for {@code GET /metrics}. */
@@ -115,19 +84,12 @@ public final class Dashboard implements AutoCloseable {
 
     // ---- access ----
 
-    private void serve(OpenPort.Visit visit) throws IOException {
-        var socket = (SSLSocket) tls.createSocket(visit.socket(), null, true);
-        var call = new WebCall(socket);
-        call.addHeader("Cache-Control", "no-store");
-        call.addHeader("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'");
-        call.addHeader("X-Content-Type-Options", "nosniff");
-        call.addHeader("Referrer-Policy", "no-referrer");
+    void serve(OpenPort.Visit visit, WebCall call) throws IOException {
         switch (call.path()) {
             case "/login" -> login(call);
             case "/metrics" -> metrics(call);
             default -> guarded(visit, call);
         }
-        socket.shutdownOutput();
     }
 
     private void guarded(OpenPort.Visit visit, WebCall call) throws IOException {
@@ -283,11 +245,6 @@ public final class Dashboard implements AutoCloseable {
             call.answer(401, "text/plain", "The token: keelfs dashboard --metrics\n");
             return;
         }
-        call.answer(200, "text/plain; version=0.0.4; charset=utf-8", metrics.get());
-    }
-
-    @Override
-    public void close() {
-        port.close();
+        call.answer(200, METRICS_TYPE, metrics.get());
     }
 }

@@ -1,9 +1,6 @@
 package org.keelfs.metadata.monitor;
 
-import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.SecureRandom;
 import java.util.Base64;
@@ -11,13 +8,12 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.AtomicFile;
 import org.keelfs.base.BoundedMap;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
- * The logins of the dashboard. A token in a link works once, and becomes a cookie. A restart of the
- * server ends all logins, and a revocation those of the certificate's holder. Thread-safe.
+ * The logins of the dashboard. A token in a link works once, and becomes a cookie. A restart or a
+ * failover ends all logins, and a revocation those of the certificate's holder. Thread-safe.
  */
 final class DashboardLogins {
     private static final long TOKEN_NS = TimeUnit.MINUTES.toNanos(10);
@@ -30,7 +26,6 @@ final class DashboardLogins {
     private record Grant(PeerIdentity user, long untilNs) {}
 
     private final Predicate<PeerIdentity> revoked;
-    private final SecureRandom random = new SecureRandom();
     private final Map<String, Grant> tokens = BoundedMap.fifo(GRANTS_MAX);
     private final Map<String, Grant> logins = BoundedMap.fifo(GRANTS_MAX);
 
@@ -68,9 +63,9 @@ final class DashboardLogins {
     }
 
     /** A random text that nobody can guess. */
-    private String secret() {
+    static String secret() {
         var bytes = new byte[SECRET_BYTES];
-        random.nextBytes(bytes);
+        new SecureRandom().nextBytes(bytes);
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
     }
 
@@ -79,16 +74,6 @@ final class DashboardLogins {
         boolean good =
                 grant != null && System.nanoTime() - grant.untilNs < 0 && !revoked.test(grant.user);
         return good ? grant : null;
-    }
-
-    /** The secret in this file, which is made if it is not there. */
-    String secretIn(Path file) throws IOException {
-        // A full disk leaves an empty file. An empty secret would let everybody in.
-        if (!Files.exists(file) || Files.size(file) == 0) {
-            AtomicFile.write(
-                    file, (secret() + "\n").getBytes(StandardCharsets.US_ASCII), "rw-------");
-        }
-        return Files.readString(file).strip();
     }
 
     /** Compares secrets in a time that says nothing about them. */

@@ -1,25 +1,20 @@
 package org.keelfs.metadata.monitor;
 
-import com.fasterxml.jackson.core.type.TypeReference;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.AtomicFile;
 import org.keelfs.metadata.monitor.Alerts.Alert;
-import org.keelfs.metadata.monitor.Alerts.Known;
 import org.keelfs.metadata.monitor.ClusterEvents.Event;
-import org.keelfs.metadata.monitor.SpaceHistory.Point;
+import org.keelfs.namespace.MonitorTables.SpacePoint;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
+import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.slf4j.Logger;
@@ -37,9 +32,6 @@ public final class Monitor implements Runnable, AutoCloseable {
 
     /** Samples to keep: an hour. */
     private static final int SAMPLES_MAX = 720;
-
-    private static final String SPACE_FILE = "space-history";
-    private static final String ALERTS_FILE = "alerts";
 
     /**
      * The cluster at one moment, for the dashboard.
@@ -62,8 +54,7 @@ public final class Monitor implements Runnable, AutoCloseable {
 
     private final OwnCalls calls;
     private final AlertSender sender;
-    private final Path directory;
-    private final ObjectMapper json = new ObjectMapper();
+    private final MonitorRows rows;
     private final ClusterEvents events = new ClusterEvents();
     private final Alerts alerts;
     private final SpaceHistory space;
@@ -75,27 +66,14 @@ public final class Monitor implements Runnable, AutoCloseable {
     private boolean closed;
 
     /**
-     * @param directory of the metadata server; its files say what was seen before a restart
+     * @param rows say what earlier leaders have seen
      */
-    public Monitor(OwnCalls calls, AlertSender sender, Path directory) throws IOException {
+    public Monitor(OwnCalls calls, AlertSender sender, MonitorRows rows) {
         this.calls = calls;
         this.sender = sender;
-        this.directory = directory;
-        this.space = new SpaceHistory(directory.resolve(SPACE_FILE));
-        this.alerts = new Alerts(readAlerts(), System.currentTimeMillis());
-    }
-
-    private Map<String, Known> readAlerts() {
-        Path file = directory.resolve(ALERTS_FILE);
-        if (!Files.exists(file)) {
-            return Map.of();
-        }
-        try {
-            return json.readValue(file.toFile(), new TypeReference<Map<String, Known>>() {});
-        } catch (IOException e) {
-            LOG.warn("{} cannot be read; alerts are sent again: {}", file, e.getMessage());
-            return Map.of();
-        }
+        this.rows = rows;
+        this.space = new SpaceHistory(rows);
+        this.alerts = new Alerts(rows.sentAlerts(), System.currentTimeMillis());
     }
 
     /** Looks at the cluster until the monitor is closed. */
@@ -105,8 +83,10 @@ public final class Monitor implements Runnable, AutoCloseable {
             do {
                 try {
                     look();
-                } catch (CompletionException | IOException e) {
-                    LOG.warn("The monitor could not look at the cluster: {}", e.getMessage());
+                } catch (CompletionException | RpcException e) {
+                    if (!isEndOfTerm(e)) {
+                        LOG.warn("The monitor could not look at the cluster: {}", e.getMessage());
+                    }
                 }
             } while (pause());
         } catch (InterruptedException e) {
@@ -123,24 +103,14 @@ public final class Monitor implements Runnable, AutoCloseable {
         return !closed;
     }
 
-    private void look() throws IOException {
+    private void look() {
         StatusReply now =
                 calls.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.class);
         long nowMs = System.currentTimeMillis();
         events.onStatus(now);
         List<Alert> due = alerts.onConcerns(new ClusterHealth(now).concerns(), nowMs);
         if (!due.isEmpty()) {
-            // Write first: an alert may be lost with the server, but does not come twice.
-            try {
-                AtomicFile.write(
-                        directory.resolve(ALERTS_FILE),
-                        json.writeValueAsBytes(alerts.told()),
-                        "rw-------");
-            } catch (IOException e) {
-                LOG.warn(
-                        "Cannot save the sent alerts; a restart will repeat them: {}",
-                        e.getMessage());
-            }
+            saveAlerts();
         }
         for (Alert alert : due) {
             events.add((alert.over() ? "over: " : "alert: ") + alert.text());
@@ -148,7 +118,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         }
         long free = now.getFreeBytes();
         long total = now.getUsedBytes() + free;
-        var point = new Point(nowMs / 1_000, total - free, total);
+        var point = new SpacePoint(nowMs / 1_000, total - free, total);
         // After a restart of the server the nodes report one after the other.
         if (total > 0 && now.getNodesList().stream().allMatch(node -> node.getTotalBytes() > 0)) {
             space.add(point);
@@ -165,6 +135,26 @@ public final class Monitor implements Runnable, AutoCloseable {
                         total,
                         left.isPresent() ? left.getAsDouble() : null,
                         events.latest()));
+    }
+
+    /**
+     * The row comes first, so an alert may be lost with the leader, but does not come twice. A
+     * server whose term has ended leaves the alerts to the next leader.
+     */
+    private void saveAlerts() {
+        try {
+            rows.putSentAlerts(alerts.told());
+        } catch (CompletionException e) {
+            if (isEndOfTerm(e)) {
+                throw e;
+            }
+            LOG.warn("Cannot save the sent alerts; a restart will repeat them: {}", e.getMessage());
+        }
+    }
+
+    private static boolean isEndOfTerm(RuntimeException failure) {
+        Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+        return cause instanceof RpcException e && e.status() == RpcStatus.UNREACHABLE;
     }
 
     private synchronized void publish(StatusReply now, View next) {
@@ -189,7 +179,7 @@ public final class Monitor implements Runnable, AutoCloseable {
     }
 
     /** Used space, once an hour. */
-    List<Point> spaceHistory() {
+    List<SpacePoint> spaceHistory() {
         return space.points();
     }
 

@@ -5,6 +5,8 @@ import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.rpc.RpcException;
@@ -79,11 +81,24 @@ public final class OwnCalls {
     /**
      * Calls and waits for the answer.
      *
-     * @throws java.util.concurrent.CompletionException with the failure of the call
+     * @throws CompletionException with the failure of the call
      */
     <M extends MessageLite> M call(RpcMethod method, MessageLite body, Class<M> reply) {
         var answer = new CompletableFuture<MessageLite>().orTimeout(TIMEOUT_S, TimeUnit.SECONDS);
         service.onRequest(new OwnRequest(method, body, answer, System.nanoTime()));
-        return reply.cast(answer.join());
+        return reply.cast(await(answer));
+    }
+
+    /** As {@code join}, but the end of the term interrupts the wait. */
+    static <T> T await(CompletableFuture<T> future) {
+        try {
+            return future.get();
+        } catch (ExecutionException e) {
+            throw new CompletionException(e.getCause());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            throw new CompletionException(
+                    new RpcException(RpcStatus.UNREACHABLE, "the server does not lead any more"));
+        }
     }
 }

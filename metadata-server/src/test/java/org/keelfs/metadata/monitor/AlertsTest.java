@@ -35,7 +35,7 @@ final class AlertsTest {
     private static final List<Concern> NONE = List.of();
     private static final long MINUTE = 60_000;
 
-    private final Alerts alerts = new Alerts(Map.of(), 0);
+    private final Alerts alerts = new Alerts(List.of(), 0);
 
     private static List<Concern> silent(String text) {
         return List.of(new Concern("silent:1", text, Duration.ofMinutes(1)));

@@ -4,13 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 
@@ -39,13 +35,5 @@ final class DashboardLoginsTest {
         revoked.add(ADMIN);
         assertNull(logins.userOf(cookie));
         assertNull(logins.login(link));
-    }
-
-    @Test
-    void anEmptyFileHasNoSecret(@TempDir Path directory) throws IOException {
-        Path file = Files.createFile(directory.resolve("token"));
-        String secret = logins.secretIn(file);
-        assertNotEquals("", secret);
-        assertEquals(secret, logins.secretIn(file));
     }
 }

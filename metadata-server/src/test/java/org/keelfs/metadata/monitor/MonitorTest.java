@@ -1,35 +1,151 @@
 package org.keelfs.metadata.monitor;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.concurrent.Executors;
-import org.awaitility.Awaitility;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
 @Timeout(60)
 final class MonitorTest {
-    /** A directory in the way of the file stands for a full disk. */
-    @Test
-    void alertsAreSentAlsoWhenTheServersDiskIsFull(@TempDir Path directory) throws IOException {
-        Files.createDirectories(directory.resolve("alerts.new/full"));
-        Path mail = directory.resolve("mail");
-        Path sendmail = Files.writeString(directory.resolve("send"), "#!/bin/sh\ncat > " + mail);
+    private static final StatusReply FAILING_DISK =
+            StatusReply.newBuilder()
+                    .addNodes(NodeStatus.newBuilder().setNode(1).setDiskFailing(true))
+                    .build();
+
+    @TempDir Path directory;
+    private LocalLog log;
+    private AlertSender sender;
+
+    @BeforeEach
+    void open() throws IOException {
+        log =
+                LocalLog.open(
+                        directory.resolve("store"),
+                        StoreBudget.SMALL,
+                        Thread.ofPlatform().factory(),
+                        _ -> {});
+        Path mail = Files.createFile(directory.resolve("mail"));
+        Path sendmail = Files.writeString(directory.resolve("send"), "#!/bin/sh\ncat >> " + mail);
         Files.setPosixFilePermissions(sendmail, PosixFilePermissions.fromString("rwx------"));
-        var failing = NodeStatus.newBuilder().setNode(1).setDiskFailing(true);
-        var status = StatusReply.newBuilder().addNodes(failing).build();
-        var targets = new AlertSender.Targets("", "ops@example.org", sendmail);
-        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
-                var sender = new AlertSender("prod", targets, threads);
-                var monitor =
-                        new Monitor(new OwnCalls(rpc -> rpc.reply(status)), sender, directory)) {
-            threads.execute(monitor);
-            Awaitility.await().until(() -> Files.exists(mail));
+        sender =
+                new AlertSender(
+                        "prod",
+                        new AlertSender.Targets("", "ops@example.org", sendmail),
+                        Runnable::run);
+    }
+
+    @AfterEach
+    void close() {
+        log.close();
+    }
+
+    private long mails(String text) throws IOException {
+        return Files.readAllLines(directory.resolve("mail")).stream()
+                .filter(line -> line.contains(text))
+                .count();
+    }
+
+    /** A term with one look at the cluster: a closed monitor ends after its first look. */
+    private void lookOnce(MetadataLog termLog) {
+        var monitor =
+                new Monitor(
+                        new OwnCalls(rpc -> rpc.reply(FAILING_DISK)),
+                        sender,
+                        new MonitorRows(termLog));
+        monitor.close();
+        monitor.run();
+    }
+
+    /** The log, but each commit fails. */
+    private MetadataLog failing(Exception failure) {
+        return (MetadataLog)
+                Proxy.newProxyInstance(
+                        getClass().getClassLoader(),
+                        new Class<?>[] {MetadataLog.class},
+                        (_, method, arguments) ->
+                                method.getName().equals("submitSynced")
+                                        ? CompletableFuture.failedFuture(failure)
+                                        : method.invoke(log, arguments));
+    }
+
+    @Test
+    void alertsAreSentAlsoWhenTheServersDiskIsFull() throws IOException {
+        lookOnce(failing(new IOException("No space left on device")));
+
+        assertEquals(1, mails("bad disk"));
+    }
+
+    @Test
+    void ofThreeLeadersOnlyTheFirstThatCommitsSendsAnAlert() throws IOException {
+        lookOnce(failing(new RpcException(RpcStatus.UNREACHABLE, "the term has ended")));
+        assertEquals(0, mails("bad disk"));
+
+        lookOnce(log);
+        assertEquals(1, mails("bad disk"));
+
+        lookOnce(log);
+        assertEquals(1, mails("bad disk"));
+    }
+
+    @Test
+    void allLeadersHaveOneKeyForTheMetrics() {
+        String key = new MonitorRows(log).metricsKey();
+
+        assertEquals(43, key.length());
+        assertEquals(key, new MonitorRows(log).metricsKey());
+    }
+
+    private static FindLeaderReply view(String leader, long incarnation) {
+        var view = FindLeaderReply.newBuilder().setLeader(leader).setIncarnation(incarnation);
+        for (String name : List.of("a", "b", "c")) {
+            view.addMembers(MetadataMember.newBuilder().setName(name));
         }
+        return view.build();
+    }
+
+    @Test
+    void aServerWithoutALeaderForAMinuteSendsOneAlertByItself() throws IOException {
+        var watch = new LeaderWatch("a", sender);
+        watch.onView(view("", 0), 1_000);
+        watch.onView(view("a", 0), 60_000); // Elected, but it takes no calls.
+        assertEquals(0, mails("Subject"));
+
+        watch.onView(view("", 0), 61_000);
+        watch.onView(view("", 0), 200_000);
+        assertEquals(1, mails("a finds no leader: the file system needs 2 of a, b, c"));
+
+        watch.onView(view("b", 0), 260_000);
+        assertEquals(1, mails("] over"));
+    }
+
+    @Test
+    void electionsAndAServerThatJoinsCauseNoAlert() throws IOException {
+        for (var calm : List.of(view("b", 0), view("a", 7), FindLeaderReply.getDefaultInstance())) {
+            var watch = new LeaderWatch("a", sender);
+            watch.onView(view("", 0), 1_000);
+            watch.onView(calm, 50_000);
+            watch.onView(view("", 0), 100_000);
+        }
+
+        assertEquals(0, mails("Subject"));
     }
 }

@@ -4,12 +4,15 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import org.keelfs.metadata.monitor.SpaceHistory.Point;
+import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.namespace.MonitorTables.SpacePoint;
 
 final class SpaceHistoryTest {
     private static final long HOUR = 3_600;
@@ -17,19 +20,26 @@ final class SpaceHistoryTest {
 
     @TempDir Path directory;
 
+    private LocalLog log;
     private SpaceHistory history;
 
     @BeforeEach
     void open() throws IOException {
-        history = new SpaceHistory(directory.resolve("space"));
+        log = LocalLog.open(directory, StoreBudget.SMALL, Thread.ofPlatform().factory(), _ -> {});
+        history = new SpaceHistory(new MonitorRows(log));
     }
 
-    private static Point point(long hour, long used) {
-        return new Point(hour * HOUR, used, 1_000 * GIB);
+    @AfterEach
+    void close() {
+        log.close();
+    }
+
+    private static SpacePoint point(long hour, long used) {
+        return new SpacePoint(hour * HOUR, used, 1_000 * GIB);
     }
 
     @Test
-    void tellsWhenEverythingWillBeFull() throws IOException {
+    void tellsWhenEverythingWillBeFull() {
         for (long hour = 0; hour < 100; hour++) {
             history.add(point(hour, hour * GIB));
         }
@@ -38,7 +48,7 @@ final class SpaceHistoryTest {
     }
 
     @Test
-    void saysNothingWithoutAnyGrowthOrAfterAShortTime() throws IOException {
+    void saysNothingWithoutAnyGrowthOrAfterAShortTime() {
         assertTrue(history.daysLeft(point(0, 0)).isEmpty());
         history.add(point(0, GIB));
         assertTrue(history.daysLeft(point(1, 500 * GIB)).isEmpty());
@@ -47,24 +57,25 @@ final class SpaceHistoryTest {
     }
 
     @Test
-    void keepsAPointAnHourOverRestartsAndDamage() throws IOException {
-        history.add(point(1, GIB));
-        history.add(new Point(HOUR + 10, GIB, GIB));
-        history.add(point(2, GIB));
-        Files.writeString(
-                directory.resolve("space"), "1234,", java.nio.file.StandardOpenOption.APPEND);
-        var next = new SpaceHistory(directory.resolve("space"));
-        assertEquals(2, next.points().size());
-    }
+    void theNextLeaderHasAPointForEachHourOfTheLastYear() {
+        int hours = 365 * 24;
+        MetadataCommand<Boolean> year =
+                tables -> {
+                    for (int hour = 1; hour <= hours; hour++) {
+                        tables.monitor().putSpacePoint(point(hour, GIB));
+                    }
+                    return true;
+                };
+        assertTrue(log.submitSynced(year).join());
+        history = new SpaceHistory(new MonitorRows(log));
 
-    /** A full disk took a part of a line, and the next line came behind it. */
-    @Test
-    void anUnfinishedLineSpoilsOnlyTheNextOne() throws IOException {
-        for (String unfinished : new String[] {"1", "1766000", "1766003600"}) {
-            Files.writeString(directory.resolve("space"), unfinished + "1766007200,13,14\n");
-            var next = new SpaceHistory(directory.resolve("space"));
-            next.add(new Point(1_766_010_800, 15, 16));
-            assertEquals(1, next.points().size(), unfinished);
-        }
+        history.add(new SpacePoint(hours * HOUR + 10, GIB, GIB));
+        history.add(point(hours + 1, 2 * GIB));
+
+        var points = new SpaceHistory(new MonitorRows(log)).points();
+        assertEquals(history.points(), points);
+        assertEquals(hours, points.size());
+        assertEquals(point(2, GIB), points.getFirst());
+        assertEquals(point(hours + 1, 2 * GIB), points.getLast());
     }
 }

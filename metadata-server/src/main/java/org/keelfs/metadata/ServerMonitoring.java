@@ -1,0 +1,140 @@
+package org.keelfs.metadata;
+
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.monitor.AlertSender;
+import org.keelfs.metadata.monitor.Dashboard;
+import org.keelfs.metadata.monitor.DashboardPort;
+import org.keelfs.metadata.monitor.LeaderWatch;
+import org.keelfs.metrics.Meters;
+import org.keelfs.metrics.Metric;
+import org.keelfs.metrics.MetricsEndpoint;
+import org.keelfs.metrics.RpcMetrics;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+
+/**
+ * The monitoring that every metadata server has, also a follower: the ports of the dashboard and of
+ * the metrics, the sender of alerts, and the alert about a missing leader. The leader adds {@link
+ * MonitorParts}. Thread-safe.
+ */
+final class ServerMonitoring implements AutoCloseable {
+    private static final long LOOK_SECONDS = 2;
+
+    private record Term(Dashboard dashboard, Supplier<String> metrics) {}
+
+    private final OpenParts open = new OpenParts();
+    private final MetadataConfig config;
+    private final Supplier<TlsIdentity> identity;
+    private final Meters followerMeters = new Meters();
+    private final ExecutorService threads = threads("keelfs-monitor-");
+    private final AlertSender sender;
+    private final AtomicReference<@Nullable Term> term = new AtomicReference<>();
+    private volatile Supplier<FindLeaderReply> view = FindLeaderReply::getDefaultInstance;
+    private @Nullable DashboardPort dashboardPort;
+
+    /**
+     * @param identity reads the server's present certificate
+     */
+    ServerMonitoring(
+            MetadataConfig config, Supplier<TlsIdentity> identity, RpcTransport transport) {
+        this.config = config;
+        this.identity = identity;
+        open.add(threads::shutdownNow);
+        var targets =
+                new AlertSender.Targets(
+                        config.alertWebhook(), config.alertMail(), config.sendmail());
+        sender =
+                open.add(new AlertSender(config.name() + " at " + config.host(), targets, threads));
+        RpcMetrics.register(transport.statistics(), followerMeters);
+        followerMeters.gauge(Metric.METADATA_LEADER, () -> 0);
+    }
+
+    /** Runs each task on a thread of its own. */
+    static ExecutorService threads(String name) {
+        return Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name(name, 0).factory());
+    }
+
+    /** Opens the fixed ports, and starts to watch the group. */
+    void start(MetadataGroup group) throws IOException {
+        view = group::view;
+        if (config.metricsPort() > 0) {
+            var address =
+                    new InetSocketAddress(InetAddress.getLoopbackAddress(), config.metricsPort());
+            open.add(new MetricsEndpoint(address, threads("keelfs-metrics-"), this::metrics));
+        }
+        if (config.dashboardPort() > 0) {
+            var _ = dashboardPort();
+        }
+        var closed = new CountDownLatch(1);
+        open.add(closed::countDown);
+        threads.execute(() -> watch(closed));
+    }
+
+    private void watch(CountDownLatch closed) {
+        var watch = new LeaderWatch(config.name(), sender);
+        try {
+            while (!closed.await(LOOK_SECONDS, TimeUnit.SECONDS)) {
+                watch.onView(view.get(), System.currentTimeMillis());
+            }
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** An alert that is on its way outlives the term that has sent it. */
+    AlertSender sender() {
+        return sender;
+    }
+
+    /** Serves the dashboard and the metrics of a term, until the result is closed. */
+    AutoCloseable lead(Dashboard dashboard, Supplier<String> metrics) {
+        var leading = new Term(dashboard, metrics);
+        term.set(leading);
+        return () -> term.compareAndSet(leading, null);
+    }
+
+    private String metrics() {
+        Term leading = term.get();
+        return leading == null ? followerMeters.scrape() : leading.metrics().get();
+    }
+
+    private @Nullable Dashboard dashboard() {
+        Term leading = term.get();
+        return leading == null ? null : leading.dashboard();
+    }
+
+    /** The port of the dashboard. Its first use opens it. */
+    synchronized int dashboardPort() throws IOException {
+        DashboardPort port = dashboardPort;
+        if (port == null) {
+            var address = new InetSocketAddress(config.host(), config.dashboardPort());
+            port =
+                    open.add(
+                            new DashboardPort(
+                                    address,
+                                    config.name(),
+                                    identity,
+                                    this::dashboard,
+                                    () -> view.get(),
+                                    threads));
+            dashboardPort = port;
+        }
+        return port.number();
+    }
+
+    @Override
+    public void close() {
+        open.close();
+    }
+}

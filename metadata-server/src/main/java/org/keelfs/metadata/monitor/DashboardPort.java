@@ -1,0 +1,112 @@
+package org.keelfs.metadata.monitor;
+
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.security.GeneralSecurityException;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Endpoints;
+import org.keelfs.metrics.Meters;
+import org.keelfs.metrics.Metric;
+import org.keelfs.port.OpenPort;
+import org.keelfs.port.WebCall;
+import org.keelfs.security.tls.PresentCertificate;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+
+/**
+ * The HTTPS port of the {@link Dashboard}. It stays open from term to term. A server that does not
+ * lead sends browsers to the leader. Thread-safe.
+ */
+public final class DashboardPort implements AutoCloseable {
+    private final String self;
+    private final Supplier<@Nullable Dashboard> dashboard;
+    private final Supplier<FindLeaderReply> group;
+    private final Meters followerMeters = new Meters();
+    private final SSLSocketFactory tls;
+    private final OpenPort port;
+
+    /**
+     * Starts to listen.
+     *
+     * @param self name of this server
+     * @param identity the present certificate of the server
+     * @param dashboard that of the present term; null: this server does not lead
+     * @param threads runs tasks that wait, each on a thread of its own
+     * @throws IOException with a message of one line, when the address cannot be used
+     */
+    public DashboardPort(
+            InetSocketAddress address,
+            String self,
+            Supplier<TlsIdentity> identity,
+            Supplier<@Nullable Dashboard> dashboard,
+            Supplier<FindLeaderReply> group,
+            Executor threads)
+            throws IOException {
+        this.dashboard = dashboard;
+        this.self = self;
+        this.group = group;
+        followerMeters.gauge(Metric.METADATA_LEADER, () -> 0);
+        try {
+            tls = new PresentCertificate(identity).context().getSocketFactory();
+            port = new OpenPort(address, threads, this::serve);
+        } catch (IOException e) {
+            throw new IOException("dashboard-port: " + address + ": " + e.getMessage(), e);
+        } catch (GeneralSecurityException e) {
+            throw new IOException("the dashboard has no TLS: " + e.getMessage(), e);
+        }
+    }
+
+    /** The number of the port. */
+    public int number() {
+        return port.address().getPort();
+    }
+
+    private void serve(OpenPort.Visit visit) throws IOException {
+        var socket = (SSLSocket) tls.createSocket(visit.socket(), null, true);
+        var call = new WebCall(socket);
+        call.addHeader("Cache-Control", "no-store");
+        call.addHeader("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'");
+        call.addHeader("X-Content-Type-Options", "nosniff");
+        call.addHeader("Referrer-Policy", "no-referrer");
+        Dashboard leading = dashboard.get();
+        if (leading != null) {
+            leading.serve(visit, call);
+        } else if (call.path().equals("/metrics")) {
+            // Prometheus asks all servers. After a redirect it would count each figure three times.
+            // This answer says no more than a redirect, so it needs no token.
+            call.answer(200, Dashboard.METRICS_TYPE, followerMeters.scrape());
+        } else {
+            redirect(call);
+        }
+        socket.shutdownOutput();
+    }
+
+    /** The path is dropped: the logins of this server are not those of the leader. */
+    private void redirect(WebCall call) throws IOException {
+        FindLeaderReply view = group.get();
+        for (MetadataMember member : view.getMembersList()) {
+            if (member.getName().equals(view.getLeader())
+                    && !member.getName().equals(self)
+                    && member.getDashboardPort() > 0) {
+                String url =
+                        "https://"
+                                + Endpoints.of(member.getHost(), member.getDashboardPort())
+                                + "/";
+                call.addHeader("Location", url);
+                call.answer(303, "text/plain", "The leader has the dashboard: " + url + "\n");
+                return;
+            }
+        }
+        call.answer(503, "text/plain", "This server does not lead. Run: keelfs dashboard\n");
+    }
+
+    @Override
+    public void close() {
+        port.close();
+    }
+}

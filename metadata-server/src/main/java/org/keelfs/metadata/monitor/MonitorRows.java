@@ -1,0 +1,84 @@
+package org.keelfs.metadata.monitor;
+
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.namespace.MonitorTables.SentAlert;
+import org.keelfs.namespace.MonitorTables.SpacePoint;
+import org.keelfs.namespace.Tables;
+
+/**
+ * Reads and writes the rows of the monitor. A change is durable on return, or throws a {@link
+ * CompletionException}. Thread-safe.
+ */
+public final class MonitorRows {
+    /** An alert about a stuck disk must not wait for that disk. A leader steps down earlier. */
+    private static final long COMMIT_SECONDS = 20;
+
+    private final MetadataLog log;
+
+    public MonitorRows(MetadataLog log) {
+        this.log = log;
+    }
+
+    private record PutMetricsKey(String key) implements MetadataCommand<Boolean> {
+        @Override
+        public Boolean apply(Tables tables) {
+            tables.monitor().putMetricsKey(key);
+            return true;
+        }
+    }
+
+    private record PutSentAlerts(List<SentAlert> alerts) implements MetadataCommand<Boolean> {
+        @Override
+        public Boolean apply(Tables tables) {
+            tables.monitor().putSentAlerts(alerts);
+            return true;
+        }
+    }
+
+    private record AddSpacePoint(SpacePoint point, List<SpacePoint> dropped)
+            implements MetadataCommand<Boolean> {
+        @Override
+        public Boolean apply(Tables tables) {
+            dropped.forEach(tables.monitor()::deleteSpacePoint);
+            tables.monitor().putSpacePoint(point);
+            return true;
+        }
+    }
+
+    /** The key of the tokens for Prometheus. The first call in a cluster makes it. */
+    String metricsKey() {
+        String key = log.read(tables -> tables.monitor().metricsKey());
+        if (key == null) {
+            key = DashboardLogins.secret();
+            // A token must outlive a failover, however long this commit takes.
+            var _ = log.submitSynced(new PutMetricsKey(key)).join();
+        }
+        return key;
+    }
+
+    List<SentAlert> sentAlerts() {
+        return log.read(tables -> tables.monitor().sentAlerts());
+    }
+
+    void putSentAlerts(List<SentAlert> alerts) {
+        commit(new PutSentAlerts(alerts));
+    }
+
+    List<SpacePoint> spaceHistory() {
+        return log.read(tables -> tables.monitor().spaceHistory());
+    }
+
+    void addSpacePoint(SpacePoint point, List<SpacePoint> dropped) {
+        commit(new AddSpacePoint(point, dropped));
+    }
+
+    private void commit(MetadataCommand<Boolean> command) {
+        var _ =
+                OwnCalls.await(
+                        log.submitSynced(command).orTimeout(COMMIT_SECONDS, TimeUnit.SECONDS));
+    }
+}
