@@ -64,7 +64,7 @@ final class GroupMembership implements AutoCloseable {
                     Thread.ofPlatform().daemon().name("metadata-membership").factory());
     private final ServerParts parts;
     private final MetadataConfig config;
-    private final RaftMember.Host host;
+    private final RaftMember.Setup setup;
     private final RaftLink link;
     private final CompletableFuture<Void> removed;
     private volatile @Nullable Started started;
@@ -79,13 +79,13 @@ final class GroupMembership implements AutoCloseable {
      * @param removed completed when the group has removed this server
      * @throws IOException with a message of one line
      */
-    GroupMembership(ServerParts parts, RaftMember.Host host, CompletableFuture<Void> removed)
+    GroupMembership(ServerParts parts, RaftMember.Setup setup, CompletableFuture<Void> removed)
             throws IOException {
         this.parts = parts;
         this.config = parts.config();
-        this.host = host;
+        this.setup = setup;
         this.removed = removed;
-        String unfit = MemberChanges.unfit(host.self());
+        String unfit = MemberChanges.unfit(setup.self());
         if (unfit != null) {
             throw new IOException(unfit);
         }
@@ -157,7 +157,7 @@ final class GroupMembership implements AutoCloseable {
     }
 
     private void startRaft(MemberFile member) throws IOException {
-        RaftMember raft = open.add(new RaftMember(host, member, link));
+        RaftMember raft = open.add(new RaftMember(setup, member, link));
         started = new Started(raft, open.add(new MemberChanges(raft)));
     }
 
@@ -200,7 +200,7 @@ final class GroupMembership implements AutoCloseable {
         String id = member == null ? MemberFile.newId(config.name()) : member.id();
         var request =
                 AddMemberRequest.newBuilder()
-                        .setMember(host.self())
+                        .setMember(setup.self())
                         .setId(id)
                         .setGroup(member == null ? "" : member.group().toString());
         AddMemberReply reply =
@@ -254,7 +254,7 @@ final class GroupMembership implements AutoCloseable {
                         FindLeaderReply.parser());
         return view.getIncarnation() != 0
                 && view.getGroup().equals(raft.group())
-                && !view.getMembersList().contains(host.self());
+                && !view.getMembersList().contains(setup.self());
     }
 
     /** The revocations of the log hold on followers too, and at the Raft port. */

@@ -39,7 +39,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     private static final long TICK_MS = 100;
 
     /** The services with their log. */
-    private record Serving(ServerTerm term, MetadataLog log) {
+    private record OpenTerm(ServerTerm term, MetadataLog log) {
         boolean takesCalls() {
             return !(log instanceof RatisLog replicated) || replicated.isLeading();
         }
@@ -51,7 +51,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     private final CompletableFuture<Void> removed = new CompletableFuture<>();
     private final ServerParts parts;
     private final MetadataConfig config;
-    private volatile @Nullable Serving serving;
+    private volatile @Nullable OpenTerm serving;
 
     /** Null on a single server. */
     private volatile @Nullable GroupMembership membership;
@@ -63,7 +63,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         this.config = parts.config();
         try {
             if (GroupMembership.isWanted(config)) {
-                GroupMembership member = new GroupMembership(parts, host(), removed);
+                GroupMembership member = new GroupMembership(parts, setup(), removed);
                 membership = member;
                 member.start();
             } else {
@@ -103,7 +103,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     void whenIdle(Runnable task) {
         later(
                 () -> {
-                    Serving now = serving;
+                    OpenTerm now = serving;
                     if (now == null) {
                         task.run();
                     } else {
@@ -120,8 +120,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    private RaftMember.Host host() {
-        return new RaftMember.Host(
+    private RaftMember.Setup setup() {
+        return new RaftMember.Setup(
                 self(),
                 config.dataDir(),
                 StartNote.database(config),
@@ -143,7 +143,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
         try {
             started.raft().tick();
-            Serving now = serving;
+            OpenTerm now = serving;
             if (now != null && now.log instanceof RatisLog log && log.hasEnded()) {
                 end();
             }
@@ -168,7 +168,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
             LOG.debug("The term has ended during its start", e);
             return;
         }
-        serving = new Serving(term, log);
+        serving = new OpenTerm(term, log);
         LOG.info("{} leads", config.name());
         log.onEnd(
                 reason -> {
@@ -180,7 +180,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     private void begin(LocalLog log) throws IOException {
         try {
-            serving = new Serving(new ServerTerm(parts, log, this), log);
+            serving = new OpenTerm(new ServerTerm(parts, log, this), log);
         } catch (IOException | RuntimeException e) {
             log.close();
             throw e;
@@ -189,7 +189,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     /** Callers lose their connections, so that they reclaim what they hold at the next leader. */
     private void end() {
-        Serving now = serving;
+        OpenTerm now = serving;
         serving = null;
         if (now == null) {
             return;
@@ -225,7 +225,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
             view.addMembers(self()).setLeader(config.name());
         }
         // Read last: a term that has ended meanwhile must not appear under a new group's id.
-        Serving now = serving;
+        OpenTerm now = serving;
         if (now != null && now.takesCalls() && view.getMembersCount() > 0) {
             view.setIncarnation(now.term.incarnation());
         }
@@ -248,7 +248,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        Serving now = serving;
+        OpenTerm now = serving;
         GroupMembership.Started started = started();
         RpcMethod method = rpc.method();
         if (method == RpcMethod.FIND_LEADER) {
@@ -283,7 +283,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
         GroupMembership member;
         try {
-            member = new GroupMembership(parts, host(), removed);
+            member = new GroupMembership(parts, setup(), removed);
         } catch (IOException | RuntimeException e) {
             rpc.reply(
                     AddMemberReply.newBuilder()

@@ -91,7 +91,7 @@ public final class MemberChanges implements AutoCloseable {
                 : unfit(wanted);
     }
 
-    private interface Change {
+    private interface GroupChange {
         MessageLite run() throws IOException;
     }
 
@@ -106,7 +106,7 @@ public final class MemberChanges implements AutoCloseable {
         }
     }
 
-    private void queue(RpcRequest rpc, Change change) {
+    private void queue(RpcRequest rpc, GroupChange change) {
         // The snapshot for a new member may take minutes.
         Future<?> telling =
                 progress.scheduleWithFixedDelay(

@@ -69,7 +69,7 @@ public final class RaftMember implements AutoCloseable {
      * @param onRoleChanged must not block
      * @param onFatal called for a failure that the server cannot survive
      */
-    public record Host(
+    public record Setup(
             MetadataMember self,
             Path dataDir,
             Path database,
@@ -80,7 +80,7 @@ public final class RaftMember implements AutoCloseable {
 
     private final ClientId client = ClientId.randomId();
     private final AtomicLong calls = new AtomicLong();
-    private final Host host;
+    private final Setup setup;
     private final RaftLink link;
     private final RaftGroupId group;
     private final CommittedStore store;
@@ -99,12 +99,12 @@ public final class RaftMember implements AutoCloseable {
      * @param link is closed with this member
      * @throws IOException with a message of one line
      */
-    public RaftMember(Host host, MemberFile file, RaftLink link) throws IOException {
-        this.host = host;
+    public RaftMember(Setup setup, MemberFile file, RaftLink link) throws IOException {
+        this.setup = setup;
         this.link = link;
         this.group = RaftGroupId.valueOf(file.group());
-        Path storage = file.storage(host.dataDir());
-        store = new CommittedStore(host.database(), host.budget());
+        Path storage = file.storage(setup.dataDir());
+        store = new CommittedStore(setup.database(), setup.budget());
         try {
             requireWholeLog(file, storage);
             machine = new TableMachine(store, storage, new MachineEvents());
@@ -123,7 +123,7 @@ public final class RaftMember implements AutoCloseable {
                     ? damaged(String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
-        link.serve(new RaftPort(server, storage, host.isDiskFull()));
+        link.serve(new RaftPort(server, storage, setup.isDiskFull()));
     }
 
     /** A member that has lost confirmed entries could elect a leader that lacks them too. */
@@ -147,10 +147,10 @@ public final class RaftMember implements AutoCloseable {
         return new IOException(
                 "the Raft log in %s is damaged (%s). If the other metadata servers run: `keelfs metadata remove %s`, move %s away, and start this server again"
                         .formatted(
-                                MemberFile.directory(host.dataDir()),
+                                MemberFile.directory(setup.dataDir()),
                                 how,
-                                host.self().getName(),
-                                host.dataDir()));
+                                setup.self().getName(),
+                                setup.dataDir()));
     }
 
     private RaftServer build(MemberFile file, Path storage) throws IOException {
@@ -159,13 +159,13 @@ public final class RaftMember implements AutoCloseable {
         // The log names the members. A founder's log may be empty still.
         List<RaftPeer> first =
                 file.stage() == MemberFile.Stage.FOUNDING
-                        ? List.of(RaftPeers.peer(file.id(), host.self()))
+                        ? List.of(RaftPeers.peer(file.id(), setup.self()))
                         : List.of();
         return RaftServer.newBuilder()
                 .setServerId(RaftPeerId.valueOf(file.id()))
                 .setGroup(RaftGroup.valueOf(group, first))
                 .setOption(Files.exists(storage) ? StartupOption.RECOVER : StartupOption.FORMAT)
-                .setProperties(RaftSettings.of(MemberFile.directory(host.dataDir())))
+                .setProperties(RaftSettings.of(MemberFile.directory(setup.dataDir())))
                 .setParameters(parameters)
                 .setStateMachine(machine)
                 .build();
@@ -177,7 +177,7 @@ public final class RaftMember implements AutoCloseable {
             return;
         }
         MetadataMember known = RaftPeers.member(own);
-        if (!known.equals(host.self())) {
+        if (!known.equals(setup.self())) {
             throw new IOException(
                     "the group knows this server as %s with host %s, port %d, raft-port %d, join-port %d and dashboard-port %d. Set these again, or remove the server and add it anew"
                             .formatted(
@@ -201,13 +201,13 @@ public final class RaftMember implements AutoCloseable {
 
         @Override
         public void onRoleChanged() {
-            host.onRoleChanged().run();
+            setup.onRoleChanged().run();
         }
 
         @Override
         public void onFailure(Throwable cause) {
             if (!closed) {
-                host.onFatal().accept(cause);
+                setup.onFatal().accept(cause);
             }
         }
 
@@ -249,7 +249,7 @@ public final class RaftMember implements AutoCloseable {
         var status = MemberStatus.newBuilder().setMember(RaftPeers.member(peer));
         if (isSelf(peer)) {
             return status.setLeader(division.getInfo().isLeader())
-                    .setDiskFull(host.isDiskFull().getAsBoolean())
+                    .setDiskFull(setup.isDiskFull().getAsBoolean())
                     .build();
         }
         RaftLink.Heard heard = link.heard(peer.getId());
@@ -322,7 +322,7 @@ public final class RaftMember implements AutoCloseable {
             LOG.info("The election in term {} has come to nothing: {}", term, e.getMessage());
             return null;
         }
-        var begun = new RatisLog(term, store, this::commit, threads, host.onFatal());
+        var begun = new RatisLog(term, store, this::commit, threads, setup.onFatal());
         log = begun;
         begun.start();
         if (division.getInfo().getCurrentTerm() != term) {
@@ -381,7 +381,7 @@ public final class RaftMember implements AutoCloseable {
         if (own != null && !own.hasEnded()) {
             if (!info.isLeader() || info.getCurrentTerm() != own.term()) {
                 own.end("Raft has ended its leadership");
-            } else if (host.isDiskFull().getAsBoolean() && successor(false) != null) {
+            } else if (setup.isDiskFull().getAsBoolean() && successor(false) != null) {
                 LOG.warn("The disk of this server is full, so another server is to lead");
                 handOver();
             }

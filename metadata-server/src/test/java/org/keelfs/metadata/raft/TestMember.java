@@ -111,7 +111,7 @@ final class TestMember implements AutoCloseable {
         var link =
                 new RaftLink(identity, new InetSocketAddress(self.getHost(), self.getRaftPort()));
         var host =
-                new RaftMember.Host(
+                new RaftMember.Setup(
                         self,
                         directory,
                         directory.resolve("store"),
