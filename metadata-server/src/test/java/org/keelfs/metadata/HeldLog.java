@@ -12,7 +12,7 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 
 /** A real log whose syncs end when the test says so, as with a disk that stands still. */
-final class HeldLog {
+public final class HeldLog {
     static final MetadataGroup NO_GROUP =
             new MetadataGroup() {
                 @Override
@@ -30,24 +30,24 @@ final class HeldLog {
     private final CompletableFuture<Void> released = new CompletableFuture<>();
     private volatile long heldAbove = Long.MAX_VALUE;
 
-    HeldLog(MetadataLog real) {
+    public HeldLog(MetadataLog real) {
         this.real = real;
     }
 
     /** No record from now on becomes durable before {@link #release}. */
-    void hold() {
+    public void hold() {
         heldAbove = real.appliedPosition();
     }
 
-    void release() {
+    public void release() {
         released.complete(null);
     }
 
-    boolean holdsARecord() {
+    public boolean holdsARecord() {
         return real.appliedPosition() > heldAbove;
     }
 
-    MetadataLog log() {
+    public MetadataLog log() {
         return (MetadataLog)
                 Proxy.newProxyInstance(
                         getClass().getClassLoader(),

@@ -144,7 +144,7 @@ final class ClusterCreate implements Callable<Integer> {
                 if (files.nodeOn(disk) == null) {
                     throw new CliException(
                             ExitCode.USAGE,
-                            "this cluster has several metadata servers: add %s with `keelfs cluster invite` and `join`"
+                            "another metadata server may have issued names: add %s with `keelfs cluster invite` and `join`"
                                     .formatted(disk));
                 }
             }

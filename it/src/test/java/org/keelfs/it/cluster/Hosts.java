@@ -47,6 +47,16 @@ final class Hosts {
         }
     }
 
+    /** The host burns: its processes die at once, its address is silent, and its files are gone. */
+    void destroy(int host, Process process) throws IOException, InterruptedException {
+        room.setCutOff(host, true);
+        running.remove(process);
+        List<ProcessHandle> servers = process.descendants().toList();
+        process.destroyForcibly().waitFor();
+        servers.forEach(ProcessHandle::destroyForcibly);
+        Files.move(home(host), directory.resolve("destroyed" + host));
+    }
+
     Path home(int host) {
         return directory.resolve("host" + host);
     }

@@ -108,13 +108,13 @@ final class SetUpAgainTest {
         assertEquals(1, nodes.lines().filter(line -> line.contains("host2-node")).count());
     }
 
-    /** Gives a process a certificate of its name that ended yesterday. */
+    /** Gives a process a later certificate of its name that has ended. */
     private void expire(int host, String process) throws IOException {
         Path cert = setting(host, process, "cert");
         Path key = setting(host, process, "key");
         Path pki = hosts.home(1).resolve("pki");
         PeerIdentity holder = TlsIdentity.load(pki.resolve("ca.crt"), cert, key).self();
-        Instant end = Instant.now().minus(Duration.ofDays(1));
+        Instant from = Instant.now().minus(PeerIdentity.BACKDATED);
         String name = holder.commonName();
         CertificateAuthority.load(pki)
                 .issue(
@@ -122,8 +122,8 @@ final class SetUpAgainTest {
                         holder.role(),
                         List.of(),
                         List.copyOf(holder.volumes()),
-                        end.minus(Duration.ofDays(365)),
-                        end);
+                        from,
+                        from.plus(Duration.ofMinutes(1)));
         Files.copy(pki.resolve(name + ".crt"), cert, StandardCopyOption.REPLACE_EXISTING);
         Files.move(pki.resolve(name + ".key"), key, StandardCopyOption.REPLACE_EXISTING);
     }
