@@ -18,7 +18,11 @@ public final class LeaseHolder {
         /** Recalled, but still used as if it were not. */
         LAST_TIME_SLICE,
         RECALLED,
-        CLOSING
+        CLOSING,
+        /** Still closing. The return is sent, and nothing stays. */
+        RETURN_SENT,
+        /** Still closing. The return is sent, and READ stays. */
+        DOWNGRADE_SENT
     }
 
     /** Volatile: other threads read it without the driver's lock. */
@@ -75,6 +79,10 @@ public final class LeaseHolder {
         return phase == Phase.HELD || phase == Phase.LAST_TIME_SLICE;
     }
 
+    private boolean isClosing() {
+        return phase.compareTo(Phase.CLOSING) >= 0;
+    }
+
     /** Whether programs may see state that is cached under {@code needed}. */
     boolean covers(LeaseMode needed) {
         return takesCalls() && mode.covers(needed);
@@ -107,7 +115,7 @@ public final class LeaseHolder {
      * @return false when the caller needs a new grant first
      */
     public boolean tryLook(LeaseMode needed) {
-        if (phase == Phase.CLOSING || !mode.covers(needed)) {
+        if (isClosing() || !mode.covers(needed)) {
             return false;
         }
         users++;
@@ -223,6 +231,25 @@ public final class LeaseHolder {
         phase = Phase.CLOSING;
     }
 
+    /** The lease is flushed, and its return leaves now. {@code keepMode} stays. */
+    public void onReturnSent(LeaseMode keepMode) {
+        if (isClosing()) {
+            phase = keepMode == LeaseMode.READ ? Phase.DOWNGRADE_SENT : Phase.RETURN_SENT;
+        }
+    }
+
+    /**
+     * The mode to reclaim from a restarted server. The last server may have taken an unanswered
+     * return, and granted the lease to another mount. The lease on a new inode is not reclaimed: it
+     * comes with the answer to the create command.
+     */
+    public LeaseMode toReclaim() {
+        if (grantPending || phase == Phase.RETURN_SENT) {
+            return LeaseMode.NONE;
+        }
+        return phase == Phase.DOWNGRADE_SENT ? LeaseMode.READ : mode;
+    }
+
     /** Whether the lease is being returned. */
     public boolean isReturning() {
         return phase != Phase.HELD;
@@ -234,7 +261,7 @@ public final class LeaseHolder {
      * @return false when the lease was lost meanwhile, or recalled under another generation
      */
     public boolean onReturned(long returned, LeaseMode left, long leftGeneration) {
-        if (phase != Phase.CLOSING || returned != generation) {
+        if (!isClosing() || returned != generation) {
             return false;
         }
         Invariant.check(users == 0, "a lease was returned with %d users", users);

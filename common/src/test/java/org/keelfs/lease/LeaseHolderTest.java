@@ -49,6 +49,28 @@ class LeaseHolderTest {
         assertEquals(LeaseMode.NONE, holder.mode());
     }
 
+    /** The last server may have granted the rest to another mount, which reclaims it too. */
+    @Test
+    void afterASentReturnOnlyTheKeptModeIsReclaimed() {
+        assertTrue(holder.onGrant(LeaseMode.WRITE, 1));
+        assertTrue(holder.onRecall(1, LeaseMode.READ));
+        holder.beginClosing();
+        assertEquals(LeaseMode.WRITE, holder.toReclaim(), "the flush needs the lease");
+        holder.onReturnSent(LeaseMode.READ);
+        assertEquals(LeaseMode.READ, holder.toReclaim());
+        assertTrue(holder.onReturned(1, LeaseMode.READ, 2));
+        assertTrue(holder.onGrant(LeaseMode.WRITE, 3));
+        assertEquals(LeaseMode.WRITE, holder.toReclaim());
+
+        assertTrue(holder.onRecall(3, LeaseMode.NONE));
+        holder.beginClosing();
+        holder.onReturnSent(LeaseMode.NONE);
+        assertEquals(LeaseMode.NONE, holder.toReclaim());
+        holder.onLost();
+        assertTrue(holder.onGrant(LeaseMode.WRITE, 4));
+        assertEquals(LeaseMode.WRITE, holder.toReclaim());
+    }
+
     @Test
     void aLeaseInUseIsNeverReturned() {
         assertTrue(holder.onGrant(LeaseMode.READ, 1));

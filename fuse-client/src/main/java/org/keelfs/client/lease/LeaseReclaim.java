@@ -40,9 +40,9 @@ final class LeaseReclaim {
         List<Held> held = new ArrayList<>();
         for (var e : entries.entrySet()) {
             try (LeaseEntry entry = e.getValue().lock()) {
-                // The server grants the lease on a new inode when it answers the create command.
-                if (entry.holder.mode() != LeaseMode.NONE && !entry.holder.isGrantPending()) {
-                    held.add(new Held(e.getKey(), entry, entry.holder.mode()));
+                LeaseMode mode = entry.holder.toReclaim();
+                if (mode != LeaseMode.NONE) {
+                    held.add(new Held(e.getKey(), entry, mode));
                 }
             }
         }

@@ -181,6 +181,9 @@ public final class LeaseReturns {
             LeaseEntry entry,
             ReturnLeaseRequest.Builder request,
             CountDownLatch recalled) {
+        try (LeaseEntry _ = entry.lock()) {
+            entry.holder.onReturnSent(WireModes.fromWire(request.getKeep()));
+        }
         ReturnLeaseRequest sent = request.setGeneration(entry.generation()).build();
         var taken = new AtomicBoolean();
         try {

@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -86,6 +87,9 @@ class LeaseReclaimTest {
         private final AtomicInteger answers = new AtomicInteger();
         private final AtomicInteger unanswered = new AtomicInteger();
 
+        /** Not null: returns get no answer, and count this down. */
+        private volatile @Nullable CountDownLatch returning;
+
         private final CompletableFuture<RpcReply> acquired = new CompletableFuture<>();
         private final CountDownLatch asked = new CountDownLatch(1);
 
@@ -118,8 +122,17 @@ class LeaseReclaimTest {
                 }
                 case RECLAIM_LEASES -> reclaim((ReclaimLeasesRequest) body);
                 case ACQUIRE_LEASE -> acquired.isDone() ? Replies.failed(RpcStatus.REFUSED) : ask();
-                default -> Replies.of(ReturnLeaseReply.getDefaultInstance());
+                default -> takeBack();
             };
+        }
+
+        private CompletableFuture<RpcReply> takeBack() {
+            CountDownLatch silent = returning;
+            if (silent == null) {
+                return Replies.of(ReturnLeaseReply.getDefaultInstance());
+            }
+            silent.countDown();
+            return Replies.failed(RpcStatus.UNREACHABLE);
         }
 
         private CompletableFuture<RpcReply> reclaim(ReclaimLeasesRequest request) {
@@ -189,6 +202,22 @@ class LeaseReclaimTest {
         server.removal = () -> leases.drop(REMOVED);
         server.restart(Integer.MAX_VALUE);
         assertTrue(returned.await(10, TimeUnit.SECONDS), "the server is told that it is not held");
+    }
+
+    /** The earlier server may have granted the lease to another mount, which must get it again. */
+    @Test
+    void aLeaseWhoseReturnIsUnansweredIsNotReclaimed() throws InterruptedException {
+        var sent = new CountDownLatch(1);
+        server.returning = sent;
+        leases.onGrant(grant(8, 1), () -> {});
+        var recall = MetadataProto.Recall.newBuilder().setInode(8).setGeneration(1).build();
+        new LeaseReturns(session, leases, KernelCache.NONE, new NothingKept() {})
+                .onRecalls(List.of(recall));
+        sent.await();
+        server.restart(1);
+        await().until(() -> server.reclaimed == server.incarnation.get());
+        server.returning = null;
+        assertEquals(1, server.answers.get(), "no reclaim was asked for");
     }
 
     @Test
