@@ -243,10 +243,12 @@ public final class LeaseDriver implements LeaseEffects {
         tickedNs = now;
 
         for (Map.Entry<Long, Waiter> entry : List.copyOf(pending.entrySet())) {
-            if (entry.getValue().isOver(now)) {
-                pending.remove(entry.getKey());
+            if (entry.getValue().isOver(now) && pending.remove(entry.getKey()) != null) {
                 table.onCancel(entry.getKey(), now, this);
                 entry.getValue().expired();
+                // The table may have granted the next request. Its waiter must learn that even
+                // if it is over too: only the waiter releases the inodes of a command.
+                drain();
             }
         }
         if (now >= judgesFromNs && now >= table.nextDeadlineNs()) {
