@@ -46,7 +46,9 @@ public final class Applier {
             nextPart = 0;
         }
         long position = tables.position();
-        if (entry.getPosition() <= position) {
+        // Parts that their leader never finished may name a higher position than later layers.
+        boolean unfinished = entry.getMore() && entry.getPrevious() < position;
+        if (entry.getPosition() <= position || unfinished) {
             return true;
         }
         Invariant.check(
