@@ -130,6 +130,20 @@ classpath() {
     fi
 }
 
+# tools_classpath: compiles the tools of the module `it` if a source is newer, and prints their class path.
+tools_classpath() {
+    local built="$KEELFS_ROOT/it/target/quick"
+    (
+        flock 9
+        cd "$KEELFS_ROOT" || exit
+        [ ! -s "$built/tools-classpath" ] || [ -n "$(find pom.xml ./*/pom.xml ./*/src/main -newer "$built/tools-classpath")" ] || exit 0
+        run_maven -q -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime \
+            -Dmdep.outputFile=target/quick/tools-classpath >&2 || die "the build failed"
+        touch "$built/tools-classpath" # Maven does not rewrite a file with the same content.
+    ) 9>"$KEELFS_ROOT/target/build.lock" || exit
+    printf '%s' "$(classpath):$built/classes:$(<"$built/tools-classpath")"
+}
+
 # java_program: prints the program that runs the JVMs of Keelfs.
 java_program() { if [ -n "$KEELFS_IMAGE" ]; then echo "$KEELFS_IMAGE/runtime/bin/java"; else echo "$JAVA_HOME/bin/java"; fi; }
 

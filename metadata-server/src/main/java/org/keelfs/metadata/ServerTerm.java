@@ -261,7 +261,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours);
         var routes = new RpcRoutes();
-        new MountService(log, sessionService, reads, submits, layouts, locks, cluster)
+        new MountService(log, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);

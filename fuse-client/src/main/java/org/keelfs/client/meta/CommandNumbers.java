@@ -4,14 +4,14 @@ import java.util.TreeSet;
 import org.keelfs.base.Invariant;
 
 /** Numbers the commands of a session, and knows which are unanswered. Guarded by itself. */
-final class CommandNumbers {
+public final class CommandNumbers {
     /** The first number of each unanswered batch. */
     private final TreeSet<Long> unanswered = new TreeSet<>();
 
     private long next = 1;
 
     /** Numbers {@code count} commands and returns the first number. */
-    synchronized long begin(int count) {
+    public synchronized long begin(int count) {
         Invariant.check(count > 0, "an empty batch would share its number with the next one");
         long first = next;
         next += count;
@@ -20,7 +20,7 @@ final class CommandNumbers {
     }
 
     /** The batch is answered or given up. It will not be sent again. */
-    synchronized void end(long first) {
+    public synchronized void end(long first) {
         unanswered.remove(first);
     }
 

@@ -4,7 +4,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.base.Clock;
 
 /** The time for which a mount may use its leases. Thread-safe. */
-final class LeaseTerm {
+public final class LeaseTerm {
     /** The margin of the leases covers shorter sleeps of the host. */
     private static final long SLEEP_MIN_NS = 1_000_000_000L;
 
@@ -16,7 +16,7 @@ final class LeaseTerm {
 
     private volatile long asleepBeforeNs;
 
-    LeaseTerm(Clock clock, long marginMs) {
+    public LeaseTerm(Clock clock, long marginMs) {
         this.clock = clock;
         this.marginMs = marginMs;
         this.untilNs = new AtomicLong(clock.sinceBootNs());
@@ -24,7 +24,7 @@ final class LeaseTerm {
     }
 
     /** Negative after the end. */
-    long leftNs() {
+    public long leftNs() {
         return untilNs.get() - clock.sinceBootNs();
     }
 
@@ -33,7 +33,7 @@ final class LeaseTerm {
      *
      * @param askedNs when the mount asked, by {@link Clock#sinceBootNs}
      */
-    void extend(long askedNs, long termMs) {
+    public void extend(long askedNs, long termMs) {
         untilNs.accumulateAndGet(askedNs + (termMs - marginMs) * 1_000_000, Math::max);
     }
 

@@ -13,12 +13,12 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 
 /** One session as the server opened it, and what it has sent. */
-final class OpenSession {
+public final class OpenSession {
     final long id;
     final VolumeInfo volume;
     final long leaseTermMs;
     final long renewMs;
-    final CommandNumbers commands = new CommandNumbers();
+    public final CommandNumbers commands = new CommandNumbers();
 
     /** Only one task at a time reclaims from a restarted server. */
     final AtomicBoolean recovering = new AtomicBoolean();
@@ -27,12 +27,12 @@ final class OpenSession {
     private volatile long incarnation;
 
     /** The incarnation from which all leases and locks are reclaimed. */
-    volatile long reclaimedIncarnation;
+    public volatile long reclaimedIncarnation;
 
     /** From the newest answer. */
     volatile InodePool pool;
 
-    OpenSession(OpenSessionReply reply) {
+    public OpenSession(OpenSessionReply reply) {
         id = reply.getSession();
         volume = reply.getVolume();
         leaseTermMs = reply.getLeaseTermMs();
@@ -47,12 +47,12 @@ final class OpenSession {
         return reclaimedIncarnation != incarnation;
     }
 
-    long incarnation() {
+    public long incarnation() {
         return incarnation;
     }
 
     /** A server has answered. Returns whether it is a later one than all before. */
-    synchronized boolean learnIncarnation(long answered) {
+    public synchronized boolean learnIncarnation(long answered) {
         boolean later = answered > incarnation;
         if (later) {
             incarnation = answered;
@@ -64,7 +64,7 @@ final class OpenSession {
      * Runs a short task, unless a later server is known. So the mount takes a grant either before
      * its reclaim begins, or not at all. Returns whether the task ran.
      */
-    synchronized boolean runAt(long expected, Runnable task) {
+    public synchronized boolean runAt(long expected, Runnable task) {
         if (incarnation != expected) {
             return false;
         }
@@ -73,7 +73,7 @@ final class OpenSession {
     }
 
     /** A renewal. The server waits until it reads its own incarnation in one. */
-    RenewRequest.Builder renewal(long progress) {
+    public RenewRequest.Builder renewal(long progress) {
         return RenewRequest.newBuilder()
                 .setSession(id)
                 .setProgress(progress)
@@ -81,7 +81,7 @@ final class OpenSession {
     }
 
     /** Whether a renewal extends the leases. Only a server that knows them can promise that. */
-    boolean isExtendedBy(RenewRequest request, RenewReply reply) {
+    public boolean isExtendedBy(RenewRequest request, RenewReply reply) {
         return reply.getServerIncarnation() == request.getReclaimedIncarnation()
                 && reply.getServerIncarnation() == incarnation;
     }
@@ -98,7 +98,7 @@ final class OpenSession {
     }
 
     /** A batch of commands, numbered from {@code first}. */
-    SubmitRequest request(long first, List<Command> batch) {
+    public SubmitRequest request(long first, List<Command> batch) {
         return SubmitRequest.newBuilder()
                 .setSession(id)
                 .setFirstSequence(first)

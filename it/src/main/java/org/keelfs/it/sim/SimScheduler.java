@@ -4,7 +4,7 @@ import java.util.PriorityQueue;
 import java.util.SplittableRandom;
 
 /** Virtual time, seeded random numbers, and the queue of events. These decide a whole run. */
-final class SimScheduler {
+public final class SimScheduler {
     private final PriorityQueue<Event> events = new PriorityQueue<>();
     private final SplittableRandom random;
     private long nowNs;
@@ -21,30 +21,30 @@ final class SimScheduler {
         }
     }
 
-    SimScheduler(long seed) {
+    public SimScheduler(long seed) {
         this.random = new SplittableRandom(seed);
     }
 
-    long nowNs() {
+    public long nowNs() {
         return nowNs;
     }
 
     /** Hash of all events so far: equal for equal runs. */
-    long hash() {
+    public long hash() {
         return hash;
     }
 
-    long executed() {
+    public long executed() {
         return executed;
     }
 
     /** Runs the action after a delay; the code says what kind it is, for the hash. */
-    void after(long delayNs, int code, Runnable action) {
+    public void after(long delayNs, int code, Runnable action) {
         events.add(new Event(nowNs + Math.max(0, delayNs), sequence++, code, action));
     }
 
     /** Runs the next event; false when there is none. */
-    boolean step() {
+    public boolean step() {
         var event = events.poll();
         if (event == null) {
             return false;
@@ -57,23 +57,23 @@ final class SimScheduler {
     }
 
     /** Mixes something that happened into the hash. */
-    void note(long what) {
+    public void note(long what) {
         hash = (hash ^ what) * 0x9E3779B97F4A7C15L;
         hash ^= hash >>> 29;
     }
 
     /** A number in [0, bound). */
-    int below(int bound) {
+    public int below(int bound) {
         return random.nextInt(bound);
     }
 
     /** A number in [from, to]. */
-    long between(long from, long to) {
+    public long between(long from, long to) {
         return random.nextLong(from, to + 1);
     }
 
     /** True with this probability, in percent. */
-    boolean chance(int percent) {
+    public boolean chance(int percent) {
         return percent > 0 && random.nextInt(100) < percent;
     }
 

@@ -14,7 +14,7 @@ public final class Tags {
     /** The part of {@code --all} for {@code scripts/chaos}. */
     public static final String CHAOS = "chaos";
 
-    /** The part of {@code --all} for mounts that are broken on purpose. */
+    /** The part of {@code --all} for mounts that are broken on purpose, and long simulations. */
     public static final String VARIANTS = "variants";
 
     /** The part of {@code --all} for faults that need many restarts or long timeouts. */

@@ -216,7 +216,7 @@ public final class ClusterService {
     }
 
     /** Space for a user of the volume: bytes of files, of which free ones can really be placed. */
-    void statfs(RpcRequest rpc, int volume) {
+    public void statfs(RpcRequest rpc, int volume) {
         VolumeRow row = log.read(tables -> tables.volume(volume));
         int replicas = row == null ? 1 : row.replicas();
         long free = nodes.placeableBytes(replicas, clock.nanoTime());

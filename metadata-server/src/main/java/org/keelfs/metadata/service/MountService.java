@@ -3,6 +3,7 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
 import org.keelfs.metadata.layout.Layouts;
@@ -36,7 +37,11 @@ import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
-/** Finds the session of each call of a mount, and hands the call to the service that answers it. */
+/**
+ * Finds the session of each call of a mount, and hands the call to the service that answers it.
+ *
+ * @param statfs answers STATFS for the volume with this number
+ */
 public record MountService(
         MetadataLog log,
         SessionService sessions,
@@ -44,7 +49,7 @@ public record MountService(
         SubmitService submits,
         Layouts layouts,
         LockDriver locks,
-        ClusterService cluster) {
+        ObjIntConsumer<RpcRequest> statfs) {
     private interface SessionCall<M> {
         void answer(RpcRequest rpc, Session session, M request);
     }
@@ -94,7 +99,7 @@ public record MountService(
                 RpcMethod.STATFS,
                 StatfsRequest.parser(),
                 StatfsRequest::getSession,
-                (rpc, session, _) -> cluster.statfs(rpc, session.volume()));
+                (rpc, session, _) -> statfs.accept(rpc, session.volume()));
     }
 
     private void addReads(RpcRoutes routes) {

@@ -1,27 +1,39 @@
 package org.keelfs.it.sim.mutant;
 
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.failover.FailoverCounts;
+import org.keelfs.it.sim.failover.FailoverOptions;
+import org.keelfs.it.sim.failover.FailoverRules;
+import org.keelfs.it.sim.failover.FailoverRun;
 
-/** Replays seeds: {@code scripts/simulate [--mutant NAME] SEED...}, or a range {@code FROM..TO}. */
+/**
+ * Replays seeds: {@code scripts/simulate [--failover] [--mutant NAME] SEED...}, or a range {@code
+ * FROM..TO}.
+ */
 public final class Simulate {
-    private final Mutant variant;
+    private final boolean failover;
+    private final @Nullable String variant;
     private final PrintStream out;
 
-    private Simulate(Mutant variant, PrintStream out) {
+    private Simulate(boolean failover, @Nullable String variant, PrintStream out) {
+        this.failover = failover;
         this.variant = variant;
         this.out = out;
     }
 
     /** Exit code 1 when a seed fails. */
     public static void main(String[] arguments) {
-        var seeds = List.of(arguments);
-        var variant = Mutant.NONE;
-        if (!seeds.isEmpty() && seeds.getFirst().equals("--mutant")) {
-            variant = Mutant.valueOf(seeds.get(1));
-            seeds = seeds.subList(2, seeds.size());
+        var seeds = new ArrayList<>(List.of(arguments));
+        boolean failover = seeds.remove("--failover");
+        String variant = null;
+        if (seeds.size() > 1 && seeds.getFirst().equals("--mutant")) {
+            seeds.removeFirst();
+            variant = seeds.removeFirst();
         }
-        var simulate = new Simulate(variant, System.out);
+        var simulate = new Simulate(failover, variant, System.out);
         long failed = 0;
         for (String seed : seeds) {
             failed += simulate.play(seed);
@@ -35,18 +47,22 @@ public final class Simulate {
         long from = Long.parseLong(dots < 0 ? argument : argument.substring(0, dots));
         long to = dots < 0 ? from : Long.parseLong(argument.substring(dots + 2));
         long failed = 0;
+        var counts = new FailoverCounts();
         for (long seed = from; seed <= to; seed++) {
-            failed += play(seed, from == to) ? 0 : 1;
+            boolean passed =
+                    failover ? playFailover(seed, from == to, counts) : play(seed, from == to);
+            failed += passed ? 0 : 1;
         }
-        out.printf("%s: %d failed%n", argument, failed);
+        out.printf("%s: %d failed%s%n", argument, failed, failover ? "; " + counts : "");
         return failed;
     }
 
     /** Returns whether the seed passed. Prints a single seed, and a failed one with its trace. */
     private boolean play(long seed, boolean alone) {
-        var result = variant.run(seed, alone);
+        Mutant mutant = variant == null ? Mutant.NONE : Mutant.valueOf(variant);
+        var result = mutant.run(seed, alone);
         if (alone || result.violation() != null) {
-            out.printf("seed %d: %s%n", seed, variant.options(seed));
+            out.printf("seed %d: %s%n", seed, mutant.options(seed));
             out.printf(
                     "events %d, hash %016x, answered %d%n",
                     result.events(), result.hash(), result.answered());
@@ -56,5 +72,22 @@ public final class Simulate {
             result.trace().forEach(out::println);
         }
         return result.violation() == null;
+    }
+
+    private boolean playFailover(long seed, boolean alone, FailoverCounts counts) {
+        FailoverMutant mutant = variant == null ? null : FailoverMutant.valueOf(variant);
+        var options = mutant == null ? FailoverOptions.of(seed) : mutant.options(seed);
+        var rules = mutant == null ? new FailoverRules() : mutant.rules();
+        var result = FailoverRun.run(seed, options, rules, alone);
+        counts.add(result.counts());
+        if (alone) {
+            out.printf("seed %d: %s, hash %016x%n", seed, options, result.hash());
+        }
+        var violation = result.violation();
+        if (violation != null) {
+            result.trace().forEach(out::println);
+            out.printf("seed %d breaks %s: %s%n", seed, violation.promise(), violation.observed());
+        }
+        return violation == null;
     }
 }

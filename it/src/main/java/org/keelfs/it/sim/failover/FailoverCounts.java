@@ -1,0 +1,50 @@
+package org.keelfs.it.sim.failover;
+
+/** What has happened in one run or in many. The counts show that the faults had an effect. */
+public final class FailoverCounts {
+    /** Terms whose services have started, without the first one of a group. */
+    public long failovers;
+
+    /** Failovers after which two servers had a term, and took themselves for the leader. */
+    public long twoLeaders;
+
+    /** Calls that a leader took after another one was elected. */
+    public long deposedCalls;
+
+    /** Entries that a leader has sent in vain. */
+    public long lostEntries;
+
+    /** Entries that only a later leader could commit. */
+    public long lateEntries;
+
+    public long commands;
+    public long drops;
+    public long lostSessions;
+
+    /** Adds the counts of another run. */
+    public void add(FailoverCounts other) {
+        failovers += other.failovers;
+        twoLeaders += other.twoLeaders;
+        deposedCalls += other.deposedCalls;
+        lostEntries += other.lostEntries;
+        lateEntries += other.lateEntries;
+        commands += other.commands;
+        drops += other.drops;
+        lostSessions += other.lostSessions;
+    }
+
+    @Override
+    public String toString() {
+        return ("%d failovers, %d with two leaders, %d calls taken by a deposed leader, %d entries lost,"
+                        + " %d left to the next leader, %d commands, %d dropped replicas, %d lost sessions")
+                .formatted(
+                        failovers,
+                        twoLeaders,
+                        deposedCalls,
+                        lostEntries,
+                        lateEntries,
+                        commands,
+                        drops,
+                        lostSessions);
+    }
+}

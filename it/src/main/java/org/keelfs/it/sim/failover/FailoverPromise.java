@@ -1,0 +1,23 @@
+package org.keelfs.it.sim.failover;
+
+/** What the metadata servers promise across a failover. A failed run names the broken promise. */
+public enum FailoverPromise {
+    /** A later leader has every command and every layout that was answered or seen. */
+    NOTHING_ANSWERED_IS_LOST,
+    /** A command has its effect once, however often it is sent. */
+    COMMANDS_APPLY_ONCE,
+    /** No mount reads stale state under a lease, and no two mounts use conflicting leases. */
+    CACHES_ARE_COHERENT,
+    /** A mount that reaches the servers keeps its session and its leases. */
+    LEASES_SURVIVE,
+    /** No epoch, and no number of an inode, a chunk or a session is used twice. */
+    NUMBERS_ARE_UNIQUE,
+    /** A node drops only chunks of removed files, which the committed rows have no more. */
+    LIVE_CHUNKS_STAY,
+    /** All servers go through the same tables, each of them the state after a whole record. */
+    TABLES_ARE_EQUAL,
+    /** When the faults are over, all programs go on, and the garbage is dropped. */
+    PROGRESS,
+    /** No class of the product throws, and no server takes a failover for a restore. */
+    NO_FAILURE
+}

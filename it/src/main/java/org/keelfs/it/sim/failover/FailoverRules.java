@@ -1,0 +1,72 @@
+package org.keelfs.it.sim.failover;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.replication.Applier;
+import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.tables.KeySpace;
+import org.keelfs.tables.proto.Rows.LogEntry;
+import org.keelfs.tables.proto.Rows.RowChange;
+
+/** The seams at which a broken variant changes a run. This class changes nothing. */
+public class FailoverRules {
+    /** The product's services of one term. */
+    public record Services(
+            RpcHandler handler,
+            MetadataLog log,
+            long incarnation,
+            Sessions sessions,
+            LeaseTable table,
+            LeaseDriver leases) {}
+
+    /**
+     * The log as the services of a term see it.
+     *
+     * @param leaseTermMs the setting of this server
+     */
+    public MetadataLog log(MetadataLog log, int leaseTermMs) {
+        return log;
+    }
+
+    /**
+     * The handler of the calls of a term that begins.
+     *
+     * @param earlier the services of the last term of the same process
+     */
+    public RpcHandler handler(Services services, @Nullable Services earlier) {
+        return services.handler();
+    }
+
+    /**
+     * The rows on which a term begins.
+     *
+     * @param unanswered the entry that was on its way when the last term of the same process ended
+     */
+    public KeySpace belowLayers(KeySpace committed, List<RowChange> unanswered) {
+        return committed;
+    }
+
+    /**
+     * Whether a server with a term takes a call.
+     *
+     * @param leads whether a recent commit proves its leadership
+     */
+    public boolean takes(RpcMethod method, boolean leads) {
+        return leads;
+    }
+
+    /** Applies a committed entry. Returns whether the entry counts. */
+    public boolean apply(Applier applier, Applier.Target tables, long term, LogEntry entry) {
+        return applier.apply(term, entry);
+    }
+
+    /** Whether a client keeps its connection to the last leader, and takes answers from there. */
+    public boolean takesLateAnswers() {
+        return false;
+    }
+}

@@ -1,0 +1,93 @@
+package org.keelfs.it.sim.mutant;
+
+import static org.keelfs.it.sim.failover.FailoverPromise.CACHES_ARE_COHERENT;
+import static org.keelfs.it.sim.failover.FailoverPromise.LEASES_SURVIVE;
+import static org.keelfs.it.sim.failover.FailoverPromise.LIVE_CHUNKS_STAY;
+import static org.keelfs.it.sim.failover.FailoverPromise.NOTHING_ANSWERED_IS_LOST;
+import static org.keelfs.it.sim.failover.FailoverPromise.NUMBERS_ARE_UNIQUE;
+import static org.keelfs.it.sim.failover.FailoverPromise.TABLES_ARE_EQUAL;
+
+import java.util.function.Supplier;
+import org.keelfs.it.sim.failover.FailoverFault;
+import org.keelfs.it.sim.failover.FailoverOptions;
+import org.keelfs.it.sim.failover.FailoverPromise;
+import org.keelfs.it.sim.failover.FailoverRules;
+import org.keelfs.it.sim.failover.FailoverRun;
+
+/**
+ * Variants of a failover that are broken on purpose. Each one runs under the same faults and checks
+ * as the product, and some seed must show the promise that it breaks.
+ */
+public enum FailoverMutant {
+    ANSWERS_BEFORE_COMMIT(
+            NOTHING_ANSWERED_IS_LOST,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.with(LogMutants.AnswersEarly::new)),
+    ANSWERS_REPETITION_BEFORE_COMMIT(
+            NOTHING_ANSWERED_IS_LOST,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            TermMutants.AnswersRepetitionEarly::new),
+    HANDS_OUT_UNCOMMITTED_EPOCH(
+            NOTHING_ANSWERED_IS_LOST,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.with(LogMutants.HandsOutEarly::new)),
+    ORDERS_UNCOMMITTED_DROP(
+            LIVE_CHUNKS_STAY,
+            FailoverFault.CUT_SERVER_FROM_PEERS,
+            () -> LogMutants.with(LogMutants.DropsEarly::new)),
+    RENEWS_WITHOUT_RECENT_COMMIT(
+            CACHES_ARE_COHERENT, FailoverFault.SPLIT, TermMutants.RenewsWithoutCommit::new),
+    KEEPS_LAYERS_OF_EARLIER_TERM(
+            TABLES_ARE_EQUAL, FailoverFault.CUT_SERVER_FROM_PEERS, TermMutants.KeepsLayers::new),
+    KEEPS_LEASES_OF_EARLIER_TERM(
+            LEASES_SURVIVE, FailoverFault.CUT_SERVER_FROM_PEERS, TermMutants.KeepsLeases::new),
+    GOES_ON_IN_LAST_RANGE_OF_EPOCHS(
+            NUMBERS_ARE_UNIQUE,
+            FailoverFault.KILL_SERVER,
+            () -> LogMutants.with(LogMutants.GoesOnInLastRange::new)),
+    GRANTS_BEFORE_ALL_HAVE_RECLAIMED(
+            CACHES_ARE_COHERENT, FailoverFault.CUT_MOUNT, TermMutants.GrantsEarly::new),
+    WAITS_FOR_ITS_OWN_LEASE_TERM(
+            CACHES_ARE_COHERENT, FailoverFault.CUT_MOUNT, LogMutants.WaitsOwnTerm::new),
+    TAKES_GRANT_OF_LOWER_INCARNATION(
+            CACHES_ARE_COHERENT, FailoverFault.LATE_MESSAGES, TermMutants.KeepsOldConnection::new),
+    SHOWS_HALF_OF_A_RECORD(
+            TABLES_ARE_EQUAL, FailoverFault.CUT_SERVER_FROM_PEERS, TermMutants.WritesEachPart::new),
+    DROPS_ORPHANS_AFTER_RESTORE(
+            LIVE_CHUNKS_STAY,
+            FailoverFault.KILL_SERVER,
+            () -> LogMutants.with(LogMutants::hidingRestore));
+
+    private final FailoverPromise broken;
+    private final FailoverFault favourite;
+
+    @SuppressWarnings("ImmutableEnumChecker") // The suppliers have no state.
+    private final Supplier<FailoverRules> rules;
+
+    FailoverMutant(FailoverPromise broken, FailoverFault favourite, Supplier<FailoverRules> rules) {
+        this.broken = broken;
+        this.favourite = favourite;
+        this.rules = rules;
+    }
+
+    /** The options of a seed, with the fault that shows this variant most often. */
+    public FailoverOptions options(long seed) {
+        return FailoverOptions.of(seed, favourite);
+    }
+
+    /** The rules for one run. */
+    public FailoverRules rules() {
+        return rules.get();
+    }
+
+    /** The first seed from 1 that breaks this variant's promise; 0: none up to the limit does. */
+    public long caughtBy(long seedsMax) {
+        for (long seed = 1; seed <= seedsMax; seed++) {
+            var violation = FailoverRun.run(seed, options(seed), rules(), false).violation();
+            if (violation != null && violation.promise() == broken) {
+                return seed;
+            }
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,217 @@
+package org.keelfs.it.sim.mutant;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.failover.FailoverRules;
+import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.command.MarkCommand;
+import org.keelfs.metadata.command.ReserveEpochsCommand;
+import org.keelfs.metadata.command.SubmitCommand;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.Submitted;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.Tables;
+
+/** Variants that change what the services of a term see of their log. */
+final class LogMutants {
+    private LogMutants() {}
+
+    /** Gives the services another log. */
+    static FailoverRules with(UnaryOperator<MetadataLog> broken) {
+        return new FailoverRules() {
+            @Override
+            public MetadataLog log(MetadataLog log, int leaseTermMs) {
+                return broken.apply(log);
+            }
+        };
+    }
+
+    /** The wait that follows a batch of commands ends at once. */
+    static final class AnswersEarly extends ForwardingLog {
+        private boolean afterBatch;
+
+        AnswersEarly(MetadataLog log) {
+            super(log);
+        }
+
+        @Override
+        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+            afterBatch = command instanceof SubmitCommand;
+            return super.submit(command);
+        }
+
+        @Override
+        public CompletableFuture<Long> syncRead() {
+            CompletableFuture<Long> commit = super.syncRead();
+            boolean skips = afterBatch;
+            afterBatch = false;
+            return skips ? CompletableFuture.completedFuture(syncedPosition()) : commit;
+        }
+    }
+
+    /** A layout leaves as soon as its chunk and its epoch are in the layers. */
+    static final class HandsOutEarly extends ForwardingLog {
+        HandsOutEarly(MetadataLog log) {
+            super(log);
+        }
+
+        @Override
+        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
+            return command instanceof ChunkCommand
+                    ? submit(command).thenApply(Submitted::result)
+                    : super.submitSynced(command);
+        }
+    }
+
+    /** A heartbeat waits neither for the rows of its drop orders, nor for a new mark. */
+    static final class DropsEarly extends ForwardingLog {
+        private boolean afterBatch;
+        private @Nullable CompletableFuture<?> firstMark;
+
+        DropsEarly(MetadataLog log) {
+            super(log);
+        }
+
+        @Override
+        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+            afterBatch = command instanceof SubmitCommand;
+            return super.submit(command);
+        }
+
+        @Override
+        public CompletableFuture<Long> syncRead() {
+            boolean waits = afterBatch;
+            afterBatch = false;
+            return waits ? super.syncRead() : CompletableFuture.completedFuture(syncedPosition());
+        }
+
+        @Override
+        @SuppressWarnings("unchecked") // All marks have one type.
+        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
+            if (!(command instanceof MarkCommand)) {
+                return super.submitSynced(command);
+            }
+            if (firstMark == null) {
+                firstMark = super.submitSynced(command);
+            }
+            return (CompletableFuture<T>) firstMark;
+        }
+    }
+
+    /** A term reserves no range. It goes on behind the highest epoch that a row still names. */
+    static final class GoesOnInLastRange extends ForwardingLog {
+        GoesOnInLastRange(MetadataLog log) {
+            super(log);
+        }
+
+        @Override
+        @SuppressWarnings("unchecked") // The reservation answers a Long.
+        public <T> CompletableFuture<T> submitSynced(MetadataCommand<T> command) {
+            if (!(command instanceof ReserveEpochsCommand)) {
+                return super.submitSynced(command);
+            }
+            MetadataCommand<Long> goOn =
+                    tables -> {
+                        long last = tables.counter(Counter.EPOCH);
+                        for (NodeRow node : tables.nodes()) {
+                            last = Math.max(last, node.registration());
+                        }
+                        for (ChunkRow chunk : tables.chunksAfter(0, Integer.MAX_VALUE)) {
+                            last = Math.max(last, chunk.epoch());
+                        }
+                        tables.putCounter(Counter.EPOCH, last + 1);
+                        return last + 1;
+                    };
+            return (CompletableFuture<T>) super.submitSynced(goOn);
+        }
+    }
+
+    /** Every session on record seems to have the lease term of this server. */
+    static final class WaitsOwnTerm extends FailoverRules {
+        @Override
+        public MetadataLog log(MetadataLog log, int leaseTermMs) {
+            return withAnswers(
+                    log,
+                    (method, arguments, answer) ->
+                            method.equals("sessions")
+                                    ? ((List<?>) answer)
+                                            .stream()
+                                                    .map(
+                                                            row ->
+                                                                    withTerm(
+                                                                            (SessionRow) row,
+                                                                            leaseTermMs))
+                                                    .toList()
+                                    : answer);
+        }
+
+        private static SessionRow withTerm(SessionRow row, int termMs) {
+            return new SessionRow(
+                    row.id(),
+                    row.mountId(),
+                    row.volume(),
+                    row.state(),
+                    row.certificate(),
+                    row.answeredSequence(),
+                    row.acknowledgedSequence(),
+                    row.pool(),
+                    termMs);
+        }
+    }
+
+    /** The services do not see that the tables were restored. */
+    static MetadataLog hidingRestore(MetadataLog log) {
+        return withAnswers(
+                log,
+                (method, arguments, answer) ->
+                        method.equals("counter")
+                                        && (arguments.contains(Counter.RESTORE)
+                                                || arguments.contains(Counter.RESTORED_CHUNK))
+                                ? 0L
+                                : answer);
+    }
+
+    private interface Falsifier {
+        Object answer(String method, List<Object> arguments, Object answer);
+    }
+
+    /** Changes the answers that readers get from the tables. Commands get the true ones. */
+    private static MetadataLog withAnswers(MetadataLog log, Falsifier falsifier) {
+        return new ForwardingLog(log) {
+            @Override
+            public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
+                return super.<T>read(tables -> reader.apply(falsified(tables, falsifier)));
+            }
+        };
+    }
+
+    private static Tables falsified(Tables tables, Falsifier falsifier) {
+        InvocationHandler handler =
+                (_, method, arguments) -> {
+                    try {
+                        Object answer = method.invoke(tables, arguments);
+                        List<Object> given =
+                                arguments == null ? List.of() : Arrays.asList(arguments);
+                        return answer == null
+                                ? null
+                                : falsifier.answer(method.getName(), given, answer);
+                    } catch (InvocationTargetException e) {
+                        throw Objects.requireNonNull(e.getCause());
+                    }
+                };
+        Class<?>[] types = {Tables.class};
+        return (Tables) Proxy.newProxyInstance(Tables.class.getClassLoader(), types, handler);
+    }
+}
