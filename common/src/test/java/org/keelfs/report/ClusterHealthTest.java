@@ -1,5 +1,7 @@
 package org.keelfs.report;
 
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -43,6 +45,29 @@ final class ClusterHealthTest {
                 health().summary());
         status.setChunks(0);
         assertTrue(health().isHealthy());
+    }
+
+    private MemberStatus.Builder member(String name) {
+        return status.addMembersBuilder().setMember(MetadataMember.newBuilder().setName(name));
+    }
+
+    private List<String> keys() {
+        return health().concerns().stream().map(each -> each.key()).toList();
+    }
+
+    @Test
+    void warnsOfTwoMetadataServersAndOfSilentSlowAndFullOnes() {
+        member("a").setLeader(true);
+        assertEquals(List.of(), keys());
+        var second = member("b").setSilentMs(500).setLagEntries(3);
+        assertEquals(List.of("members-even"), keys());
+        var third = member("c");
+        assertEquals(List.of(), keys());
+
+        second.setSilentMs(4_000).setLagEntries(9_000);
+        third.setLagEntries(9_000).setDiskFull(true);
+
+        assertEquals(List.of("member-silent:b", "member-behind:c", "member-full:c"), keys());
     }
 
     @Test

@@ -1,5 +1,6 @@
 package org.keelfs.metadata;
 
+import org.keelfs.metadata.raft.RaftSalvage;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -23,7 +24,9 @@ public final class DatabaseRestorer implements StoreRestorer {
         }
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             store.verifyChecksums();
-            // SALVAGE
+            if (survivor != null) {
+ RaftSalvage.applyLog(survivor, store);
+}
             byte[] secret = store.read(Tables::secret);
             if (secret == null) {
                 throw new IOException("its database is empty");

@@ -122,6 +122,12 @@ final class PackageTest {
             keelfs get small - | grep -x small
             keelfs ls | grep small
             keelfs fsck
+            systemctl is-active keelfs-backup.timer
+            for i in $(seq 8); do
+                systemctl reset-failed # Also resets the limit of starts.
+                systemctl start keelfs-backup.service
+            done
+            test "$(find /var/backups/keelfs -type f -perm 600 | wc -l)" = 7
             keelfs heal status
             keelfs heal pause
             keelfs heal resume
@@ -162,7 +168,15 @@ final class PackageTest {
             wait $writer
             test "$(wc -l </data/log)" = "$(cat /lines)"
             test "$(cat /lines)" -gt 50
+            # Root restores, and the server's user can use the result.
+            umount /data
+            systemctl stop keelfs-metadata
+            keelfs metadata restore "$(ls /var/backups/keelfs/* | tail -1)"
+            systemctl start keelfs-metadata
+            mount /data
+            grep -x small /data/small
             dpkg -r keelfs
+            test ! -L /etc/systemd/system/timers.target.wants/keelfs-backup.timer
             if findmnt /data; then exit 1; fi
             if pgrep java; then exit 1; fi
             dpkg -P keelfs
