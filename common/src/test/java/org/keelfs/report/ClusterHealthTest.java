@@ -1,13 +1,13 @@
 package org.keelfs.report;
 
-import org.keelfs.wire.proto.MetadataProto.MetadataMember;
-import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;

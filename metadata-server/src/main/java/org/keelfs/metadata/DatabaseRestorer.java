@@ -1,6 +1,5 @@
 package org.keelfs.metadata;
 
-import org.keelfs.metadata.raft.RaftSalvage;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -9,6 +8,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.backup.StoreRestorer;
 import org.keelfs.metadata.command.RestoreCommand;
+import org.keelfs.metadata.raft.RaftSalvage;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.Tables;
@@ -25,8 +25,8 @@ public final class DatabaseRestorer implements StoreRestorer {
         try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
             store.verifyChecksums();
             if (survivor != null) {
- RaftSalvage.applyLog(survivor, store);
-}
+                RaftSalvage.applyLog(survivor, store);
+            }
             byte[] secret = store.read(Tables::secret);
             if (secret == null) {
                 throw new IOException("its database is empty");

@@ -207,12 +207,15 @@ final class LocalCluster {
     void configure(List<String> servers, Size size, int racks) throws IOException {
         for (String name : servers) {
             if (!Files.exists(paths.config(name))) {
+                // A follower can send a browser only to a fixed port.
+                String dashboard = servers.size() > 1 ? "\ndashboard-port: " + freePort() : "";
                 files.metadata(
                         name,
                         name,
                         LOCALHOST,
                         freePort(),
-                        "raft-port: %d%nmetrics-port: %d".formatted(freePort(), freePort()));
+                        "raft-port: %d%nmetrics-port: %d".formatted(freePort(), freePort())
+                                + dashboard);
             }
         }
         ConfigFiles.Metadata server = metadataAddress(servers.getFirst());
@@ -280,7 +283,7 @@ final class LocalCluster {
      */
     void renewPorts(String name, boolean isInUse, boolean isRecorded)
             throws IOException, InterruptedException {
-        for (String key : List.of("port", "raft-port", "metrics-port")) {
+        for (String key : List.of("port", "raft-port", "dashboard-port", "metrics-port")) {
             String port = ConfigFiles.setting(paths.config(name), key);
             String host = key.equals("metrics-port") ? LOCALHOST : address(name);
             // 0 is a free port, and -1 none.

@@ -98,7 +98,7 @@ final class BackupTest {
             write(cluster, "old");
             Path stop = directory.resolve("stop");
             String load =
-                    "mkdir a b; until [ -e '%s' ]; do mkdir a/$((++i)); mv a/$i b; sync b; done";
+                    "i=0; mkdir a b; until [ -e '%s' ]; do mkdir a/$((++i)); mv a/$i b; sync b; done";
             Background busy = cluster.inBackground(load.formatted(stop), SHELL);
             Path file = backup(cluster);
             Files.createFile(stop);
@@ -131,7 +131,7 @@ final class BackupTest {
 
     @Test
     void aRefusedCommandChangesNothing() throws IOException {
-        try (Cluster cluster = builder().mounts(0).start(directory.resolve("run"))) {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
             Path file = backup(cluster);
             byte[] bytes = Files.readAllBytes(file);
             assertRefused("exists", cluster.admin("metadata", "backup", file.toString()));
@@ -156,7 +156,7 @@ final class BackupTest {
 
     @Test
     void aDirectoryKeepsTheLastBackupsAndNothingOfAnInterruptedOne() throws IOException {
-        try (Cluster cluster = builder().mounts(0).start(directory.resolve("run"))) {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
             Path backups = Files.createDirectory(directory.resolve("backups"));
             Files.createFile(backups.resolve("a-foreign-file"));
             String[] command = {"metadata", "backup", backups.toString(), "--keep", "2"};
@@ -200,9 +200,11 @@ final class BackupTest {
                     .forEach(cluster::kill9);
 
             restore(cluster, file).orThrow();
-            cluster.up();
+            cluster.servers().start(SERVER);
 
             assertEquals(List.of(SERVER), cluster.servers().members());
+            cluster.up(); // Adds two new servers.
+            assertEquals(3, cluster.servers().members().size());
             check(cluster, "old");
             repair(cluster);
         }

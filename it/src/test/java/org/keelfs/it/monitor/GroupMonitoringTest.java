@@ -49,7 +49,6 @@ final class GroupMonitoringTest {
                         .metadata(3)
                         .nodes(1)
                         .replicas(1)
-                        .mounts(0)
                         .start(directory.resolve("run"))) {
             String first = cluster.servers().leader();
             String prometheus = cluster.admin("dashboard", "--metrics").orThrow();
