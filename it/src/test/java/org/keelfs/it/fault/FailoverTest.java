@@ -1,19 +1,26 @@
 package org.keelfs.it.fault;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
+import static java.nio.file.StandardOpenOption.READ;
+import static java.nio.file.StandardOpenOption.WRITE;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.CodedInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.channels.FileLock;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
@@ -44,6 +51,9 @@ final class FailoverTest {
 
     /** The new leader waits until the leases of the dead mount have run out. */
     private static final Duration LONGEST_CALL_WITH_DEAD_MOUNT = Duration.ofSeconds(20);
+
+    /** These symbolic links make 44 MB of log. */
+    private static final int LINKS = 11_000;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;
@@ -97,6 +107,102 @@ final class FailoverTest {
             programs.finish();
             programs.assertLongestCall(LONGEST_CALL_WITH_DEAD_MOUNT);
             assertEquals("synced\n", cluster.shell("flock dead/own cat dead/own", SHELL).orThrow());
+        }
+    }
+
+    /** No program touches these files during the failover, so only the reclaim can save them. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void idleLeasesAndAWaitingLockSurviveTwoFailovers() throws Exception {
+        cluster.shell("mkdir idle; echo old > idle/cached; touch idle/locked; sync idle/*", SHELL)
+                .orThrow();
+        Path first = cluster.mount(1).resolve("idle");
+        Path second = cluster.mount(2).resolve("idle");
+        try (var written = FileChannel.open(first.resolve("written"), CREATE_NEW, WRITE);
+                var cached = FileChannel.open(second.resolve("cached"));
+                var locked = FileChannel.open(first.resolve("locked"), WRITE)) {
+            FileLock lock = locked.lock();
+            var waiter = new FutureTask<>(() -> readUnderLock(second.resolve("locked")));
+            var _ = Thread.ofPlatform().daemon().start(waiter);
+            for (int i = 0; i < 2; i++) {
+                assertEquals("old\n", firstBytes(cached));
+                assertEquals(i > 0, Files.exists(second.resolve("made")));
+                assertEquals(1, written.write(ByteBuffer.wrap(new byte[] {(byte) ('a' + i)})));
+                String old = servers.leader();
+                cluster.kill9(old);
+                var _ = servers.leaderAfter(old);
+                Files.writeString(first.resolve("made"), "");
+                servers.start(old);
+            }
+            assertEquals("ab", Files.readString(second.resolve("written")));
+            Files.writeString(first.resolve("cached"), "new\n", WRITE);
+            assertEquals("new\n", firstBytes(cached));
+
+            assertEquals(4, locked.write(ByteBuffer.wrap("last".getBytes(UTF_8))));
+            lock.release();
+            assertEquals("last", waiter.get(SHELL.toSeconds(), TimeUnit.SECONDS));
+        }
+    }
+
+    private static String readUnderLock(Path path) throws IOException {
+        try (var file = FileChannel.open(path, READ, WRITE);
+                var _ = file.lock()) {
+            return firstBytes(file);
+        }
+    }
+
+    private static String firstBytes(FileChannel file) throws IOException {
+        var bytes = ByteBuffer.allocate(16);
+        return new String(bytes.array(), 0, Math.max(0, file.read(bytes, 0)), UTF_8);
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
+    void aFollowerThatMissedASnapshotCatchesUpAndLeads() throws IOException {
+        try (var programs = SteadyPrograms.start(cluster, "behind")) {
+            String leader = servers.leader();
+            String behind = servers.followers().getFirst();
+            String other = servers.followers().getLast();
+            cluster.kill9(behind);
+            List<Path> before = receivedFiles(behind);
+            // A snapshot is due after 32 MiB of log, and the log before it is purged.
+            Path links = Files.createDirectory(cluster.mount(3).resolve("links"));
+            for (int i = 0; i < LINKS; i++) {
+                Files.createSymbolicLink(links.resolve("link" + i), longTarget(i));
+            }
+            cluster.shell("sync '" + links + "'", SHELL).orThrow();
+            servers.start(behind);
+            assertFalse(before.containsAll(receivedFiles(behind)), "it has got a snapshot");
+
+            // The other follower misses entries, so it cannot win the election.
+            cluster.kill9(other);
+            programs.awaitProgress();
+            cluster.kill9(leader);
+            cluster.startServer(other);
+            assertEquals(behind, servers.leader());
+            programs.finish();
+            for (int i = 0; i < LINKS; i += 97) {
+                assertEquals(
+                        longTarget(i),
+                        Files.readSymbolicLink(cluster.mount(2).resolve("links/link" + i)));
+            }
+            cluster.kill9(behind);
+        }
+        cluster.up();
+        servers.assertEqualTables();
+    }
+
+    /** Random letters, so that the snapshot has many parts even after compression. */
+    private static Path longTarget(int seed) {
+        var target = new StringBuilder();
+        new SplittableRandom(seed).ints(4_000, 'a', 'z').forEach(target::appendCodePoint);
+        return Path.of(target.toString());
+    }
+
+    /** Ratis stores a digest beside each file of a snapshot that it has received. */
+    private List<Path> receivedFiles(String name) throws IOException {
+        try (Stream<Path> files = Files.walk(cluster.data(name).resolve("raft"))) {
+            return files.filter(file -> file.toString().endsWith(".md5")).toList();
         }
     }
 
@@ -212,7 +318,7 @@ final class FailoverTest {
             last = end;
             end = entries.getTotalBytesRead();
         }
-        try (var file = FileChannel.open(segment, StandardOpenOption.WRITE)) {
+        try (var file = FileChannel.open(segment, WRITE)) {
             int half = (end - last) / 2;
             assertEquals(half, file.write(ByteBuffer.wrap(bytes, last, half), end));
         }
