@@ -131,6 +131,8 @@ final class ChangingMembersTest {
             cluster.kill9(follower);
             String settings = Files.readString(cluster.config(follower));
             int port = Integer.parseInt(ConfigFiles.setting(cluster.config(follower), "raft-port"));
+            // The last thread of a killed process closes its sockets.
+            Cluster.await(SHELL, "the port", () -> !ConfigFiles.isTaken("127.0.0.1", port));
             try (var _ = new ServerSocket(port, 100, InetAddress.getLoopbackAddress())) {
                 Shell.Result taken = cluster.tryUp();
                 assertEquals(ExitCode.IN_USE, taken.exitCode(), taken::toString);
