@@ -11,6 +11,7 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lock.InodeLocks;
+import org.keelfs.lock.LockKind;
 import org.keelfs.lock.LockOp;
 import org.keelfs.lock.LockOwner;
 import org.keelfs.lock.RangeLock;
@@ -200,6 +201,29 @@ final class LockedInode {
         return sent != null
                 && sent.op instanceof LockOp.Lock lock
                 && lock.range().owner().equals(owner);
+    }
+
+    /**
+     * The locks to reclaim from a restarted server. The last server may have taken an unanswered
+     * conversion, and granted the released part to another mount. The request is sent again.
+     */
+    List<RangeLock> toReclaim() {
+        if (sent == null || !(sent.op instanceof LockOp.Lock lock)) {
+            return own.held();
+        }
+        RangeLock wanted = lock.range();
+        var certain = new InodeLocks();
+        own.held().forEach(certain::put);
+        if (wanted.owner().kind() == LockKind.FLOCK && !certain.holds(wanted)) {
+            certain.remove(wanted.owner());
+        } else if (!wanted.exclusive()) {
+            for (RangeLock held : own.held(wanted)) {
+                certain.put(
+                        new RangeLock(
+                                held.owner(), false, held.start(), held.end(), held.process()));
+            }
+        }
+        return certain.held();
     }
 
     private static boolean isUnlock(LockOp op, LockOwner owner) {

@@ -174,7 +174,7 @@ public final class LockedInodes {
             }
             return s.delegated
                     ? new LockOp.Reclaim(List.of(), true)
-                    : new LockOp.Reclaim(s.own.held(), false);
+                    : new LockOp.Reclaim(s.toReclaim(), false);
         }
     }
 
