@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -59,9 +58,7 @@ final class GroupMembership implements AutoCloseable {
 
     private final OpenParts open = new OpenParts();
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
-    private final ScheduledExecutorService thread =
-            Executors.newSingleThreadScheduledExecutor(
-                    Thread.ofPlatform().daemon().name("metadata-membership").factory());
+    private final ScheduledExecutorService thread;
     private final ServerParts parts;
     private final MetadataConfig config;
     private final RaftMember.Setup setup;
@@ -85,6 +82,7 @@ final class GroupMembership implements AutoCloseable {
         this.config = parts.config();
         this.setup = setup;
         this.removed = removed;
+        this.thread = setup.threads().apply("metadata-membership");
         String unfit = MemberChanges.unfit(setup.self());
         if (unfit != null) {
             throw new IOException(unfit);
@@ -158,7 +156,7 @@ final class GroupMembership implements AutoCloseable {
 
     private void startRaft(MemberFile member) throws IOException {
         RaftMember raft = open.add(new RaftMember(setup, member, link));
-        started = new Started(raft, open.add(new MemberChanges(raft)));
+        started = new Started(raft, open.add(new MemberChanges(raft, setup)));
     }
 
     /** Null until the leader has named the group. */

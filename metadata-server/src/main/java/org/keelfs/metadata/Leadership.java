@@ -45,9 +45,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
-    private final ScheduledExecutorService thread =
-            Executors.newSingleThreadScheduledExecutor(
-                    Thread.ofPlatform().daemon().name("metadata-leadership").factory());
+    private final ScheduledExecutorService thread = thread("metadata-leadership");
     private final CompletableFuture<Void> removed = new CompletableFuture<>();
     private final ServerParts parts;
     private final MetadataConfig config;
@@ -120,12 +118,18 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         }
     }
 
+    private static ScheduledExecutorService thread(String name) {
+        return Executors.newSingleThreadScheduledExecutor(
+                Thread.ofPlatform().daemon().name(name).factory());
+    }
+
     private RaftMember.Setup setup() {
         return new RaftMember.Setup(
                 self(),
                 config.dataDir(),
                 StartNote.database(config),
                 config.storeBudget(),
+                Leadership::thread,
                 parts.disk()::isFull,
                 () -> later(this::supervise),
                 parts.onFatal());

@@ -4,7 +4,6 @@ import com.google.protobuf.MessageLite;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -37,17 +36,14 @@ public final class MemberChanges implements AutoCloseable {
     private static final Pattern RANDOM_PART = Pattern.compile(".*-[0-9a-f]{16}");
     private static final Pattern HOST = Pattern.compile("[-.:%\\w]+");
 
-    private final ScheduledExecutorService progress = thread("metadata-members-progress");
-    private final ScheduledExecutorService changes = thread("metadata-members");
+    private final ScheduledExecutorService progress;
+    private final ScheduledExecutorService changes;
     private final RaftMember raft;
 
-    public MemberChanges(RaftMember raft) {
+    public MemberChanges(RaftMember raft, RaftMember.Setup setup) {
+        this.progress = setup.threads().apply("metadata-members-progress");
+        this.changes = setup.threads().apply("metadata-members");
         this.raft = raft;
-    }
-
-    private static ScheduledExecutorService thread(String name) {
-        return Executors.newSingleThreadScheduledExecutor(
-                Thread.ofPlatform().daemon().name(name).factory());
     }
 
     /** Why a server with these settings cannot be in a group, or null. */

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -33,7 +34,6 @@ import org.apache.ratis.server.DivisionInfo;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.config.Quantity;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.Tables;
 import org.keelfs.tables.proto.Rows.LogEntry;
@@ -66,6 +66,7 @@ public final class RaftMember implements AutoCloseable {
      * What a member needs of its server.
      *
      * @param self with the ports of this start
+     * @param threads makes an executor with one thread of this name
      * @param onRoleChanged must not block
      * @param onFatal called for a failure that the server cannot survive
      */
@@ -74,6 +75,7 @@ public final class RaftMember implements AutoCloseable {
             Path dataDir,
             Path database,
             StoreBudget budget,
+            Function<String, ScheduledExecutorService> threads,
             BooleanSupplier isDiskFull,
             Runnable onRoleChanged,
             Consumer<Throwable> onFatal) {}
@@ -123,7 +125,7 @@ public final class RaftMember implements AutoCloseable {
                     ? damaged(String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
-        link.serve(new RaftPort(server, storage, setup.isDiskFull()));
+        link.serve(new RaftPort(server, storage, setup));
     }
 
     /** A member that has lost confirmed entries could elect a leader that lacks them too. */
@@ -357,8 +359,7 @@ public final class RaftMember implements AutoCloseable {
         try {
             reply = call.get(timeoutMs, TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            throw new IOException(
-                    "the group has not answered for " + Quantity.TIME.format(timeoutMs), e);
+            throw new IOException("the group has not answered for " + timeoutMs + " ms", e);
         } catch (ExecutionException e) {
             throw new IOException(String.valueOf(e.getCause()), e);
         } catch (InterruptedException e) {

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
@@ -28,9 +27,9 @@ import org.keelfs.wire.proto.MetadataProto.RaftRequest;
 /** Passes the messages of other members to Ratis. Thread-safe. */
 final class RaftPort implements RpcHandler, AutoCloseable {
     /** Entries and snapshots keep their order. A vote does not wait for their disk. */
-    private final ExecutorService entries = thread("raft-entries");
+    private final ExecutorService entries;
 
-    private final ExecutorService votes = thread("raft-votes");
+    private final ExecutorService votes;
     private final RaftServer server;
     private final Path storage;
     private final BooleanSupplier isDiskFull;
@@ -39,14 +38,12 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     /**
      * @param storage Ratis' directory of the group
      */
-    RaftPort(RaftServer server, Path storage, BooleanSupplier isDiskFull) {
+    RaftPort(RaftServer server, Path storage, RaftMember.Setup setup) {
         this.server = server;
         this.storage = storage;
-        this.isDiskFull = isDiskFull;
-    }
-
-    private static ExecutorService thread(String name) {
-        return Executors.newSingleThreadExecutor(Thread.ofPlatform().daemon().name(name).factory());
+        this.isDiskFull = setup.isDiskFull();
+        this.entries = setup.threads().apply("raft-entries");
+        this.votes = setup.threads().apply("raft-votes");
     }
 
     @Override

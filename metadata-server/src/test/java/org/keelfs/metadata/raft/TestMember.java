@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import org.apache.ratis.protocol.RaftPeer;
@@ -116,6 +117,7 @@ final class TestMember implements AutoCloseable {
                         directory,
                         directory.resolve("store"),
                         StoreBudget.SMALL,
+                        _ -> Executors.newSingleThreadScheduledExecutor(),
                         () -> false,
                         () -> {},
                         onFatal);
