@@ -10,6 +10,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.restore.BackupService;
+import org.keelfs.metadata.store.SortedFiles;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.CertificateAuthority;
 
@@ -31,7 +32,11 @@ final class BackupParts {
         return new BackupService(
                 log,
                 checkpoints(config),
-                directory -> addFiles(directory, config, group),
+                directory -> {
+                    // No restore takes a damaged database, and its backups push out the good ones.
+                    SortedFiles.verify(directory.resolve(BackupFile.STORE));
+                    addFiles(directory, config, group);
+                },
                 Executors.newThreadPerTaskExecutor(
                         Thread.ofPlatform().daemon().name("metadata-backup").factory()));
     }

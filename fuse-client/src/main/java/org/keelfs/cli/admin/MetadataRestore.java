@@ -32,7 +32,7 @@ import picocli.CommandLine.Parameters;
         name = "restore",
         description = {
             "Makes this host the only metadata server, with the database of a backup or of a surviving server.",
-            "The server must be stopped. A new host gets certificates and settings from the backup.",
+            "All servers must be stopped. A new host gets certificates and settings from the backup.",
             "The replaced database is kept, and the former servers are revoked.",
             "All sessions end, and nothing is deleted until `keelfs fsck --repair`."
         })
@@ -171,6 +171,7 @@ final class MetadataRestore implements Callable<Integer> {
             makePrivate(unpacked);
             unpack(unpacked);
             var server = new RestoredHost(files, process, unpacked, host);
+            server.requireNoLeader();
             Set<String> former = server.formerServers();
             server.certify(prepare(unpacked.resolve(STORE), former));
             for (String other : files.names("metadata")) {

@@ -6,6 +6,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,6 +25,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.pki.PemFile;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -127,6 +129,16 @@ final class RestoredHost {
      * is one of them if the server gets a new certificate: its old host may come back.
      */
     Set<String> formerServers() throws IOException {
+        Set<String> names = new TreeSet<>();
+        formerMembers().forEach(member -> names.add(member.getName()));
+        names.removeIf(name -> !CertificateAuthority.isUsable(name));
+        if (authority == null) {
+            names.remove(name());
+        }
+        return names;
+    }
+
+    private Set<MetadataMember> formerMembers() throws IOException {
         List<Path> lists = new ArrayList<>(List.of(unpacked.resolve(BackupFile.MEMBERS)));
         for (Path config : files.all()) {
             String certificate = ConfigFiles.setting(config, "cert");
@@ -134,15 +146,31 @@ final class RestoredHost {
                 lists.add(MemberList.fileBeside(Path.of(certificate)));
             }
         }
-        Set<String> names = new TreeSet<>();
+        Set<MetadataMember> members = new HashSet<>();
         for (Path list : lists) {
-            MemberList.read(list).forEach(member -> names.add(member.getName()));
+            members.addAll(MemberList.read(list));
         }
-        names.removeIf(name -> !CertificateAuthority.isUsable(name));
+        return members;
+    }
+
+    /** Throws if the former servers still have a leader. Changes nothing. */
+    void requireNoLeader() throws IOException {
+        FormerLeader.requireNone(caller(), formerMembers());
+    }
+
+    /** A new host has no certificate yet, and that of an old host may be revoked. */
+    private TlsIdentity caller() throws IOException {
         if (authority == null) {
-            names.remove(name());
+            return TlsIdentity.load(path("ca"), path("cert"), path("key"));
         }
-        return names;
+        var issuer =
+                CertificateAuthority.load(
+                        CertificateAuthority.exists(authority) ? authority : unpacked);
+        KeyRequest key = KeyRequest.create();
+        return new TlsIdentity(
+                issuer.certificate(),
+                issuer.certify("restore", Role.ADMIN, List.of(), key.encoded()),
+                key.key());
     }
 
     /** Gives the server a certificate that a revocation up to this time does not cover. */

@@ -211,6 +211,46 @@ final class BackupTest {
     }
 
     @Test
+    void aNewHostRefusesARestoreWhileTheOtherServersWork() {
+        try (Cluster cluster = builder().metadata(3).start(directory.resolve("run"))) {
+            Path file = backup(cluster);
+            String lost = cluster.servers().followers().getFirst();
+            cluster.kill9(lost);
+            Path host = directory.resolve("new-host");
+
+            assertRefused(
+                    "the cluster works",
+                    cluster.keelfs(
+                            "metadata", "restore", file.toString(), "--dir", host.toString()));
+
+            assertEquals("", bash(cluster, "find new-host -type f ! -name lock"));
+        }
+    }
+
+    @Test
+    void aDamagedDatabaseGivesNoBackupAndTheLastGoodOneStays() throws IOException {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+            cluster.shell("seq 2000 | xargs touch; sync .", SHELL).orThrow();
+            cluster.stop(SERVER);
+            cluster.up(); // The start writes sorted files.
+            Path backups = Files.createDirectory(directory.resolve("backups"));
+            String[] command = {"metadata", "backup", backups.toString(), "--keep", "1"};
+            cluster.admin(command).orThrow();
+            List<String> good = names(backups);
+            bash(
+                    cluster,
+                    """
+                    file=$(ls -S run/data/metadata1/store/*.sst | sed -n 1p)
+                    printf rotten | dd of=$file bs=1 seek=$(($(stat -c %s $file) / 3)) conv=notrunc
+                    """);
+
+            assertRefused("is damaged", cluster.admin(command));
+
+            assertEquals(good, names(backups));
+        }
+    }
+
+    @Test
     void twoOfThreeServersAreLostForGood() {
         try (Cluster cluster = builder().metadata(3).start(directory.resolve("run"))) {
             String leader = cluster.servers().leader();
