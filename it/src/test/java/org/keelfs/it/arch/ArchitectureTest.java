@@ -164,7 +164,7 @@ final class ArchitectureTest {
     final class Modules {
         @Test
         void theProcessesDoNotImportEachOther() {
-            String[] client = packages("client..", "fuse..", "cli..");
+            String[] client = packages("client..", "fuse..", "nbd", "cli..");
             String[] server = packages("metadata..", "layout..");
             apart(packages("node.."), server);
             apart(packages("node.."), client);
@@ -191,7 +191,14 @@ final class ArchitectureTest {
         @Test
         void commonImportsNoProcess() {
             String[] processes =
-                    packages("node..", "metadata..", "layout..", "client..", "fuse..", "cli..");
+                    packages(
+                            "node..",
+                            "metadata..",
+                            "layout..",
+                            "client..",
+                            "fuse..",
+                            "nbd",
+                            "cli..");
             check(
                     noClasses()
                             .that()
@@ -239,6 +246,11 @@ final class ArchitectureTest {
                             .dependOnClassesThat(
                                     resideInAPackage(ROOT + "client.lease")
                                             .and(not(named("KernelCache")))));
+        }
+
+        @Test
+        void theNbdServerKnowsOnlyTheApi() {
+            uses("nbd", "client.api", "base..", "model..");
         }
 
         /** The messages of wire are the vocabulary it shares with the server's commands. */
@@ -386,8 +398,8 @@ final class ArchitectureTest {
     @Nested
     final class Libraries {
         @Test
-        void nettyStaysInRpcAndTls() {
-            only("io.netty..", "rpc..", "security.tls..");
+        void nettyStaysInRpcTlsAndNbd() {
+            only("io.netty..", "rpc..", "security.tls..", "nbd");
         }
 
         @Test
