@@ -14,11 +14,13 @@ TRAINED_ARGS=(-XX:+UnlockExperimentalVMOptions -XX:+AOTCompileEagerly)
 # A JVM that records or makes a cache would warn of each class that it cannot keep, such as those of signed jars.
 TRAINING_ARGS=('-Xlog:aot*=error')
 
-# jvm_part COMMAND: prints the part of Keelfs whose flags a command gets.
+# jvm_part COMMAND [SUBCOMMAND]: prints the part of Keelfs whose flags a command gets.
 jvm_part() {
     case "$1" in
         storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
         put | get | ls) printf files ;;
+        # The server of a block device is a client that runs for long, as a mount is.
+        block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;
     esac
 }

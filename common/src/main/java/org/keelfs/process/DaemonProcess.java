@@ -82,7 +82,10 @@ public final class DaemonProcess {
     public static void onHangUp(Renewal renewal) {
         Path log = fileBehind(STANDARD_ERROR);
         boolean both = log != null && log.equals(fileBehind(STANDARD_OUTPUT));
+        // The JVM installs no handler while the signal is ignored, as it is after nohup(1).
+        int _ = call("signal", SIGHUP, SIG_DFL);
         handle(
+                "HUP",
                 () -> {
                     try {
                         if (log != null) {
@@ -94,6 +97,12 @@ public final class DaemonProcess {
                         LOG.error("SIGHUP: nothing changes: {}", e.getMessage());
                     }
                 });
+    }
+
+    /** From now on, SIGTERM and SIGINT run {@code action}. They no longer end this process. */
+    public static void onStop(Runnable action) {
+        handle("TERM", action);
+        handle("INT", action);
     }
 
     /**
@@ -194,10 +203,7 @@ public final class DaemonProcess {
      * By reflection: every JDK has the class (module jdk.unsupported), but the compiler always
      * warns of its package.
      */
-    private static void handle(Runnable onSignal) {
-        // The JVM installs no handler while the signal is ignored, as it is after nohup(1).
-        int _ = call("signal", SIGHUP, SIG_DFL);
-
+    private static void handle(String name, Runnable onSignal) {
         try {
             Class<?> signal = Class.forName("sun.misc.Signal");
             Class<?> handler = Class.forName("sun.misc.SignalHandler");
@@ -213,10 +219,10 @@ public final class DaemonProcess {
                     signal.getMethod("handle", signal, handler)
                             .invoke(
                                     null,
-                                    signal.getConstructor(String.class).newInstance("HUP"),
+                                    signal.getConstructor(String.class).newInstance(name),
                                     proxy);
         } catch (ReflectiveOperationException | IllegalArgumentException e) {
-            LOG.warn("SIGHUP cannot be handled and ends this process: {}", e.toString());
+            LOG.warn("SIG{} cannot be handled and ends this process: {}", name, e.toString());
         }
     }
 }

@@ -56,12 +56,13 @@ final class MemoryDevice implements BlockDevice {
         flushes.incrementAndGet();
     }
 
-    /** One extent for each sector. A sector is a hole if it begins with a zero. */
+    /** One extent for each sector. A sector of zeros is a hole. */
     @Override
     public List<Extent> extents(long offset, long length) {
         var extents = new ArrayList<Extent>();
         for (long at = offset; at < offset + length; at += SECTOR) {
-            extents.add(new Extent(SECTOR, bytes[(int) at] == 0));
+            byte[] sector = Arrays.copyOfRange(bytes, (int) at, (int) at + SECTOR);
+            extents.add(new Extent(SECTOR, Arrays.equals(sector, new byte[SECTOR])));
         }
         return extents;
     }

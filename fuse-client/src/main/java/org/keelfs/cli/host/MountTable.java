@@ -102,7 +102,8 @@ public final class MountTable {
         }
     }
 
-    private static List<String> arguments(Path proc) {
+    /** The command line of the process with this directory in proc(5), or nothing. */
+    public static List<String> arguments(Path proc) {
         try {
             return List.of(Files.readString(proc.resolve("cmdline")).split("\0"));
         } catch (IOException _) {

@@ -76,7 +76,7 @@ public final class MountCommand implements Callable<Integer> {
      * An upgrade replaces the jars below a running mount. Open ones stay as they were. The search
      * for a name that does not exist opens all of them.
      */
-    private static void openAllJars() {
+    static void openAllJars() {
         var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
     }
 
