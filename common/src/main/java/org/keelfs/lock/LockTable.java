@@ -395,6 +395,20 @@ public final class LockTable {
         return blockers;
     }
 
+    /** The sessions that have locks on this inode, or grant them. */
+    public List<SessionId> holders(InodeId id) {
+        SessionId holder = delegatedTo(id);
+        return holder != null
+                ? List.of(holder)
+                : held(id).stream().map(lock -> lock.owner().session()).distinct().toList();
+    }
+
+    /** Inodes on which the session has locks, or had some lately. */
+    public List<InodeId> used(SessionId session) {
+        Session s = sessions.get(session);
+        return s == null ? List.of() : List.copyOf(s.inodes);
+    }
+
     // ---- counts ----
 
     int inodeCount() {

@@ -16,7 +16,8 @@ package org.keelfs.model;
  * @param mtimeNs last change of content
  * @param ctimeNs last change of content or attributes
  * @param btimeNs creation
- * @param flags inode flags of FS_IOC_GETFLAGS (immutable 0x10, append-only 0x20)
+ * @param flags inode flags of FS_IOC_GETFLAGS (immutable 0x10, append-only 0x20), and {@link
+ *     #SHARED_DEVICE}
  * @param version raised by every change of the inode, so that of two copies the newer is known
  */
 public record Attributes(
@@ -35,6 +36,16 @@ public record Attributes(
         long btimeNs,
         int flags,
         long version) {
+    /**
+     * Flag of a shared block device. Linux reserves this bit (FS_RESERVED_FL), and never gets it.
+     */
+    public static final int SHARED_DEVICE = 0x80000000;
+
+    /** Whether several hosts write this file by rule R8, and no mount may. */
+    public boolean isSharedDevice() {
+        return (flags & SHARED_DEVICE) != 0;
+    }
+
     public boolean isDirectory() {
         return type == FileType.DIRECTORY;
     }

@@ -26,7 +26,7 @@ import org.keelfs.register.Hint;
  * @param references positions in chunk maps, and copies of this chunk that are not recorded OPEN
  * @param hint for the next seal (R4), or null. Its digest is that of the chunk's contents, so it is
  *     kept until the chunk gets a writer
- * @param lastWriter session that got the last layout for writing, 0 for none
+ * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
  * @param exposed an evicted session could still reach the chunk: it is fenced before it is dropped
  *     (R11)
  * @param frozenEpoch epoch of the last freeze, in which the chunk was OPEN without a writer; 0 when
@@ -54,6 +54,9 @@ public record ChunkRow(
         long frozenEpoch,
         @Nullable ChunkId origin,
         int copies) {
+    /** The {@link #lastWriter} of a SHARED epoch (R8): any session may write. */
+    public static final long SHARED = -1;
+
     /** A new chunk, OPEN in its first epoch. Its key is made under its own id. */
     public static ChunkRow created(
             ChunkId id,
@@ -139,6 +142,11 @@ public record ChunkRow(
      */
     public ChunkRow foundAt(ReplicaSet set, long freshEpoch) {
         return with(freshEpoch, false, set, membersSince, references, null, 0, exposed);
+    }
+
+    /** Whether its epoch is SHARED (R8). */
+    public boolean isShared() {
+        return lastWriter == SHARED;
     }
 
     /** A frozen chunk has more than one reference and no writer. */

@@ -6,6 +6,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -51,8 +52,8 @@ public record CloneCommand(
         if (!regular || !isRangeSane(chunkBytes)) {
             throw new FsException(Errno.EINVAL, "the range cannot be cloned");
         }
-        if (to.hasFlag(InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY)) {
-            throw new FsException(Errno.EPERM, "the target is append-only or immutable");
+        if (to.hasFlag(InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY | Attributes.SHARED_DEVICE)) {
+            throw new FsException(Errno.EPERM, "the target is append-only, immutable or shared");
         }
         if (size < 0 || size > FileSize.MAX_BYTES) {
             throw new FsException(Errno.EFBIG, "the target would be too large");

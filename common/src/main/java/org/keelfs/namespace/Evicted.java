@@ -43,6 +43,9 @@ public final class Evicted {
 
     /** Whether an evicted session could still reach a chunk. */
     public static boolean couldReach(NamespaceTables tables, ChunkRow chunk) {
+        if (chunk.isShared()) {
+            return true; // The row does not name the sessions of this epoch.
+        }
         if (chunk.exposed() || chunk.lastWriter() == 0) {
             return chunk.exposed();
         }

@@ -22,7 +22,8 @@ public sealed interface NamespaceCommand<P>
                 RemoveXattrCommand,
                 WriteBackCommand,
                 PinCommand,
-                CloneCommand {
+                CloneCommand,
+                SetSharedCommand {
     P check(NamespaceTables tables, Origin origin);
 
     CommandOutcome apply(P plan, NamespaceTables tables, Origin origin);

@@ -80,7 +80,7 @@ public record SetAttributesCommand(
         if (flags != null) {
             require(owner, Errno.EPERM, "only the owner changes inode flags");
             require((flags & ~FLAGS_SUPPORTED) == 0, Errno.EOPNOTSUPP, "unknown inode flags");
-            int changed = flags ^ row.attributes().flags();
+            int changed = (flags ^ row.attributes().flags()) & FLAGS_SUPPORTED;
             // An immutable inode must lose that flag before other flags can change, as on ext4.
             require(
                     changed == 0 || (row.attributes().flags() & flags & InodeEdit.IMMUTABLE) == 0,
@@ -106,6 +106,12 @@ public record SetAttributesCommand(
             Permissions.require(tables, row, caller, Modes.WRITE);
         }
         require(!row.hasFlag(InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY), Errno.EPERM, PROTECTED);
+        boolean growsBySectors =
+                newSize >= row.attributes().size() && newSize % SectorRun.SECTOR_BYTES == 0;
+        require(
+                growsBySectors || !row.attributes().isSharedDevice(),
+                Errno.EPERM,
+                "a shared device only grows, by whole sectors");
         require(newSize <= FileSize.MAX_BYTES, Errno.EFBIG, "the file would be too large");
     }
 
@@ -176,7 +182,9 @@ public record SetAttributesCommand(
         }
         setTimes(edit, origin.timeNs());
         if (flags != null) {
-            edit.attributes = edit.attributes.withFlags(flags);
+            edit.attributes =
+                    edit.attributes.withFlags(
+                            flags | (row.attributes().flags() & Attributes.SHARED_DEVICE));
         }
         return CommandOutcome.ofInode(edit.put(tables));
     }

@@ -235,6 +235,15 @@ public class ChunkSession {
         replica(node).sealed = false;
     }
 
+    /** Notes what an answer in a SHARED epoch tells about the replica's seal. */
+    void onSharedReply(NodeId node, RegisterReply reply) {
+        if (reply instanceof RegisterReply.StampsAnswer(_, long sealed, _)) {
+            replica(node).sealed = sealed == grant.epoch();
+        } else if (reply instanceof RegisterReply.Unsealed) {
+            replica(node).sealed = false;
+        }
+    }
+
     /** A replica has promised a later epoch, so this epoch is over. */
     public void onStale(long promised) {
         stale = Math.max(stale, promised);

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.NodeId;
@@ -28,6 +29,7 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
     private final TreeSet<NodeId> noBytes = new TreeSet<>();
     private final TreeSet<NodeId> damaged = new TreeSet<>();
     private final List<NodeId> order;
+    private final Predicate<ValueRun> isAuthentic;
     private @Nullable NodeId reading;
 
     /** The last replica that sent values: the likely source of a damaged value. */
@@ -35,10 +37,16 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
 
     /**
      * @param order replicas to ask for bytes, nearest first; all of the set
+     * @param isAuthentic checks the tags of a value. Wrong bytes must never be imposed
      */
     public SharedReadRound(
-            ChunkSession session, SectorRun run, List<NodeId> order, RoundTimes times) {
+            ChunkSession session,
+            SectorRun run,
+            List<NodeId> order,
+            Predicate<ValueRun> isAuthentic,
+            RoundTimes times) {
         super(times);
+        this.isAuthentic = isAuthentic;
         this.session = session;
         this.grant = session.grant();
         Invariant.check(grant.mode() == ChunkGrant.Mode.SHARED, "reads of R8 are for SHARED");
@@ -71,7 +79,12 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
         if (isFinished()) {
             return;
         }
+        session.onSharedReply(from, reply);
         switch (reply) {
+            case RegisterReply.Values(var found) when !found.stream().allMatch(isAuthentic) -> {
+                damaged.add(from);
+                onFailure(from, request, nowNs, out);
+            }
             case RegisterReply.Values(var found) -> {
                 if (requests().take(from, request)) {
                     reading = null;
@@ -134,7 +147,7 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
         }
         int lackingAt = firstWithoutBytes(greatest);
         if (lackingAt >= 0) {
-            askBytes(lackingAt, greatest, nowNs, out);
+            onLacking(lackingAt, greatest, nowNs, out);
             return;
         }
         long agreeing =
@@ -165,6 +178,29 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
             }
         }
         return -1;
+    }
+
+    /**
+     * Any majority will do. So a version that only damaged replicas have need not block the read.
+     */
+    private void onLacking(
+            int sector, StampMap greatest, long nowNs, RoundEffects<ReadOutcome> out) {
+        List<NodeId> holders =
+                known.keySet().stream()
+                        .filter(
+                                node ->
+                                        known.get(node) instanceof StampMap has
+                                                && has.at(sector).equals(greatest.at(sector)))
+                        .toList();
+        if (!damaged.containsAll(holders)) {
+            askBytes(sector, greatest, nowNs, out);
+        } else if (known.size() - holders.size() >= set.majority()) {
+            holders.forEach(known::remove);
+            values.clear(); // They may have a version that no known replica has.
+            advance(nowNs, out);
+        } else if (known.size() == set.size()) {
+            finish(new ReadOutcome.NoSource(List.copyOf(damaged)), out);
+        }
     }
 
     /** Asks a replica that has the greatest timestamp of this sector for the run; one at a time. */
@@ -244,6 +280,11 @@ public final class SharedReadRound extends AskingRound<ReadOutcome> {
         if (!known.containsKey(node)) {
             requests().ask(node, query, nowNs, out);
         }
+    }
+
+    @Override
+    protected @Nullable ReadOutcome passed() {
+        return session.passed();
     }
 
     @Override

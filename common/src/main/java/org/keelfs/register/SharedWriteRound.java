@@ -23,6 +23,7 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     private final QuorumCount asked;
     private final QuorumCount stored;
     private long counterSeen;
+    private boolean repeats;
     private RegisterRequest.@Nullable Write write;
     private @Nullable Integer allocatedDelta;
 
@@ -41,9 +42,37 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
         this.stored = new QuorumCount(set);
     }
 
+    /**
+     * The second phase once more, for a value whose outcome is unknown (R6). The epoch may be a
+     * later one, and the chunk a copy. Timestamp and bytes stay: a read may have seen the value
+     * already.
+     */
+    public static SharedWriteRound repeating(
+            ChunkSession session, ValueRun sent, RoundTimes times) {
+        var round = new SharedWriteRound(session, sent.run(), _ -> sent.payload(), times);
+        round.write =
+                new RegisterRequest.Write(
+                        round.grant.chunk(),
+                        round.grant.epoch(),
+                        sent.run(),
+                        sent.timestamp(),
+                        sent.payload());
+        round.repeats = true;
+        return round;
+    }
+
+    /** The value of the second phase. Null: it has not begun, so the round has changed nothing. */
+    public @Nullable ValueRun sent() {
+        return write == null ? null : new ValueRun(run, write.timestamp(), write.payload());
+    }
+
     @Override
     public void start(long nowNs, RoundEffects<WriteOutcome> out) {
-        set.nodes().forEach(node -> requests().ask(node, query, nowNs, out));
+        if (write == null) {
+            set.nodes().forEach(node -> requests().ask(node, query, nowNs, out));
+        } else {
+            sendWrite(write, nowNs, out);
+        }
     }
 
     @Override
@@ -56,6 +85,7 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
         if (isFinished()) {
             return;
         }
+        session.onSharedReply(from, reply);
         switch (reply) {
             case RegisterReply.StampsAnswer(var stamps, long sealed, _)
                     when sealed == grant.epoch() ->
@@ -128,13 +158,19 @@ public final class SharedWriteRound extends AskingRound<WriteOutcome> {
     }
 
     @Override
+    protected @Nullable WriteOutcome passed() {
+        return session.passed();
+    }
+
+    @Override
     protected WriteOutcome timedOut(List<NodeId> silent) {
         return new QuorumLost(silent);
     }
 
     @Override
     public void invariants() {
-        Invariant.check(write == null || asked.reached(), "a timestamp is above a majority's");
+        Invariant.check(
+                write == null || repeats || asked.reached(), "a timestamp is above a majority's");
         Invariant.check(!stored.reached() || isFinished(), "a write at a majority has finished");
     }
 }

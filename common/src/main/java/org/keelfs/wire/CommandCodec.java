@@ -19,6 +19,7 @@ import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.UnlinkCommand;
 import org.keelfs.namespace.WriteBackCommand;
@@ -31,6 +32,7 @@ import org.keelfs.wire.proto.MetadataProto.PinCommandValue;
 import org.keelfs.wire.proto.MetadataProto.RemoveXattrCommandValue;
 import org.keelfs.wire.proto.MetadataProto.RenameCommandValue;
 import org.keelfs.wire.proto.MetadataProto.SetAttributesCommandValue;
+import org.keelfs.wire.proto.MetadataProto.SetSharedCommandValue;
 import org.keelfs.wire.proto.MetadataProto.SetXattrCommandValue;
 import org.keelfs.wire.proto.MetadataProto.UnlinkCommandValue;
 import org.keelfs.wire.proto.MetadataProto.WriteBackCommandValue;
@@ -89,6 +91,7 @@ public final class CommandCodec {
                             PinCommandValue.newBuilder()
                                     .setInode(c.inode().value())
                                     .setPinned(c.pinned()));
+            case SetSharedCommand c -> out.setSetShared(encode(c));
             case CloneCommand c ->
                     out.setClone(
                             CloneCommandValue.newBuilder()
@@ -204,6 +207,7 @@ public final class CommandCodec {
             case PIN ->
                     new PinCommand(new InodeId(in.getPin().getInode()), in.getPin().getPinned());
             case CLONE -> decode(in.getClone());
+            case SET_SHARED -> decode(in.getSetShared());
             case COMMAND_NOT_SET ->
                     throw new FsException(Errno.ENOSYS, "a command of an unknown kind");
         };
@@ -257,6 +261,18 @@ public final class CommandCodec {
                 v.getAllocatedDelta(),
                 v.getKillSuidgid(),
                 v.getSizeAtLeastFromFallocate());
+    }
+
+    private static SetSharedCommandValue.Builder encode(SetSharedCommand c) {
+        return SetSharedCommandValue.newBuilder()
+                .setInode(c.inode().value())
+                .setShared(c.shared())
+                .setAllocatedSectors(c.allocatedSectors());
+    }
+
+    private static SetSharedCommand decode(SetSharedCommandValue v) {
+        return new SetSharedCommand(
+                new InodeId(v.getInode()), v.getShared(), v.getAllocatedSectors());
     }
 
     private static CloneCommand decode(CloneCommandValue v) {

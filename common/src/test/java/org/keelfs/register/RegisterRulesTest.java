@@ -389,7 +389,11 @@ class RegisterRulesTest {
                             ReadOutcome.Answered.class,
                             three.run(
                                     new SharedReadRound(
-                                            session, FIRST, three.set().nodes(), times())));
+                                            session,
+                                            FIRST,
+                                            three.set().nodes(),
+                                            _ -> true,
+                                            times())));
             assertEquals("a", TestReplicas.text(outcome.values()));
             assertEquals(
                     timestamp, three.node(1).table.stamps(CHUNK, FIRST).getFirst().timestamp());
@@ -409,7 +413,9 @@ class RegisterRulesTest {
                 var outcome =
                         assertInstanceOf(
                                 ReadOutcome.Answered.class,
-                                three.run(new SharedReadRound(session, FIRST, order, times())));
+                                three.run(
+                                        new SharedReadRound(
+                                                session, FIRST, order, _ -> true, times())));
                 assertEquals(TestReplicas.n(first), outcome.source());
             }
         }
@@ -420,7 +426,9 @@ class RegisterRulesTest {
             var session = three.open(5, Mode.SHARED);
             three.down(1);
             var outcome =
-                    three.run(new SharedReadRound(session, FIRST, three.set().nodes(), times()));
+                    three.run(
+                            new SharedReadRound(
+                                    session, FIRST, three.set().nodes(), _ -> true, times()));
             assertInstanceOf(QuorumLost.class, outcome);
         }
 

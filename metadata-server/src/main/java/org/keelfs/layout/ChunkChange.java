@@ -27,8 +27,8 @@ public sealed interface ChunkChange {
      * A chunk for a position that has none. The writer may have yet to create the file ({@link
      * EarlyChunks}).
      *
-     * @param epoch its first epoch, in which it is OPEN
-     * @param writer holder of WRITE
+     * @param epoch its first epoch, in which it is OPEN unless it is SHARED
+     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
      * @param wrappedKey not to be changed
      */
     record Create(
@@ -42,18 +42,24 @@ public sealed interface ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
             InodeRow file = tables.inode(inode);
-            var session = new SessionId(writer);
-            boolean exists = file != null || EarlyChunks.areAllowed(tables, session, inode);
+            boolean exists =
+                    file != null
+                            || (writer != ChunkRow.SHARED
+                                    && EarlyChunks.areAllowed(
+                                            tables, new SessionId(writer), inode));
             if (!exists || tables.chunkAt(inode, index) != null) {
                 return null;
             }
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = ChunkRow.created(id, inode, index, epoch, wrappedKey, replicas, writer);
+            if (row.isShared()) {
+                row = row.withEpoch(epoch); // The rounds of R8 count only sealed replicas.
+            }
             Chunks.add(tables, row);
             if (file == null) {
-                tables.putPin(inode, session);
+                tables.putPin(inode, new SessionId(writer));
             } else {
-                raiseTrimBound(tables, file, index);
+                beforeWrites(tables, file, row);
             }
             return row;
         }
@@ -80,7 +86,7 @@ public sealed interface ChunkChange {
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = origin.copy(id, inode, index, created, epoch, writer);
             Copies.put(tables, row);
-            raiseTrimBound(tables, file, index);
+            beforeWrites(tables, file, row);
             return row;
         }
     }
@@ -91,7 +97,7 @@ public sealed interface ChunkChange {
      * @param inode the file of the request; a writer's chunk belongs to this file alone
      * @param index its position there
      * @param expectedEpoch the epoch that ends; the change is refused if the chunk has another one
-     * @param writer holder of WRITE, or 0 for the readers
+     * @param writer holder of WRITE, {@link ChunkRow#SHARED}, or 0 for the readers
      */
     record Draw(
             ChunkId chunk, InodeId inode, long index, long expectedEpoch, long epoch, long writer)
@@ -110,7 +116,7 @@ public sealed interface ChunkChange {
             tables.putChunk(fresh);
             InodeRow file = tables.inode(row.inode());
             if (writer != 0 && file != null) {
-                raiseTrimBound(tables, file, row.index());
+                beforeWrites(tables, file, fresh);
             }
             return fresh;
         }
@@ -298,6 +304,14 @@ public sealed interface ChunkChange {
         // A chunk that a removal has taken from its position still exists for a while.
         boolean there = chunk.equals(tables.chunkAt(inode, index));
         return row != null && there && row.epoch() == epoch ? row : null;
+    }
+
+    /**
+     * Writers of a SHARED epoch report nothing. So mounts must not trust the bytes that they kept.
+     */
+    private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
+        raiseTrimBound(
+                tables, chunk.isShared() ? InodeEdit.of(file).put(tables) : file, chunk.index());
     }
 
     /** The writer may store bytes up to the end of the chunk before it tells a size. */

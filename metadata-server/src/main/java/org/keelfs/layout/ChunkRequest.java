@@ -1,10 +1,14 @@
 package org.keelfs.layout;
 
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.lease.LeaseNeed;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
@@ -23,6 +27,12 @@ public class ChunkRequest {
     final TreeMap<Integer, Pending> pending = new TreeMap<>();
 
     int attempts;
+
+    /** Files that need a recall before a SHARED epoch is drawn. */
+    final Set<InodeId> toRecall = new LinkedHashSet<>();
+
+    /** Files on which no other session has a lease, or gets one before the answer. */
+    final Set<InodeId> recalled = new LinkedHashSet<>();
 
     /**
      * A change that comes before the answer.
@@ -49,6 +59,17 @@ public class ChunkRequest {
     /** The changes that the driver must record now. */
     public final List<ChunkChange> changes() {
         return pending.values().stream().map(Pending::change).toList();
+    }
+
+    /** What the driver must ask of the lease table now. */
+    public final List<LeaseNeed> needs() {
+        return toRecall.stream().map(LeaseNeed::clear).toList();
+    }
+
+    /** The {@link #needs} are met. The driver keeps them so until it has answered. */
+    public final void onRecalled() {
+        recalled.addAll(toRecall);
+        toRecall.clear();
     }
 
     /** One for each want, in their order. */

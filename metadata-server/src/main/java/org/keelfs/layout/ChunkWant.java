@@ -28,6 +28,10 @@ public record ChunkWant(
         /** To write. */
         CHANGE,
         /** To clone. The epoch must have no writer. */
-        FREEZE
+        FREEZE,
+        /**
+         * To read a shared block device without a lease (R8), and with {@code write} to change it.
+         */
+        SHARED
     }
 }

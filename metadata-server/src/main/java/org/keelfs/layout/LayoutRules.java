@@ -55,6 +55,10 @@ public class LayoutRules {
             return want.use() == Use.CHANGE || want.write();
         }
 
+        boolean isShared() {
+            return want.use() == Use.SHARED;
+        }
+
         boolean isWriter() {
             return lease.mode() == LeaseMode.WRITE;
         }
@@ -78,6 +82,9 @@ public class LayoutRules {
             @Nullable Sealing sealing,
             boolean sealerLives,
             long nowNs) {
+        if (ask.isShared()) {
+            return decideShared(row, ask, sealing, sealerLives, nowNs);
+        }
         if (ask.lease().mode() == LeaseMode.NONE || (ask.want().write() && !ask.isWriter())) {
             return LayoutDecision.NO_LEASE;
         }
@@ -95,6 +102,12 @@ public class LayoutRules {
         boolean own = row.lastWriter() == ask.session().value();
         boolean readers = row.lastWriter() == 0;
         boolean fits = reads ? readers : own || (readers && !ask.isWriter());
+        if (row.isShared()
+                && !row.opened()
+                && isSealedByAnother(row, ask, sealing, sealerLives, nowNs)) {
+            // Otherwise a busy reader could end each SHARED epoch before it is OPEN.
+            return LayoutDecision.WAIT;
+        }
         if (!fits) {
             boolean goesOn = readers && !reads && mayTakeOver(row, ask);
             return goesOn ? LayoutDecision.TAKE_OVER : LayoutDecision.FRESH;
@@ -104,6 +117,49 @@ public class LayoutRules {
             return readers || remembers ? LayoutDecision.GO_ON : LayoutDecision.FRESH;
         }
         return whileSealing(row, ask, sealing, sealerLives, nowNs);
+    }
+
+    /**
+     * R8: all hosts of a shared device join one SHARED epoch. No later epoch tells a host that an
+     * absent or frozen chunk was replaced, so such an answer is good for one read only.
+     */
+    private LayoutDecision decideShared(
+            @Nullable ChunkRow row,
+            Ask ask,
+            @Nullable Sealing sealing,
+            boolean sealerLives,
+            long nowNs) {
+        if (row == null) {
+            return ask.want().write() ? LayoutDecision.CREATE : LayoutDecision.ABSENT;
+        }
+        boolean ended = ask.want().newEpoch() && ask.want().knownEpoch() == row.epoch();
+        if (row.isFrozen()) {
+            return ask.changes() || ended || !row.opened()
+                    ? LayoutDecision.COPY
+                    : LayoutDecision.GO_ON;
+        }
+        if (ended || !row.isShared()) {
+            return LayoutDecision.FRESH;
+        }
+        return row.opened()
+                ? LayoutDecision.GO_ON
+                : whileSealing(row, ask, sealing, sealerLives, nowNs);
+    }
+
+    private boolean isSealedByAnother(
+            ChunkRow row, Ask ask, @Nullable Sealing sealing, boolean sealerLives, long nowNs) {
+        return whileSealing(row, ask, sealing, sealerLives, nowNs) == LayoutDecision.WAIT;
+    }
+
+    /**
+     * Whether all leases of other sessions on the file must be recalled first. Their holders cache
+     * bytes, or take a snapshot, and would not notice the writes of a SHARED epoch.
+     */
+    public boolean needsRecall(Ask ask, LayoutDecision decision) {
+        return ask.isShared()
+                && (decision == LayoutDecision.CREATE
+                        || decision == LayoutDecision.COPY
+                        || decision == LayoutDecision.FRESH);
     }
 
     /**

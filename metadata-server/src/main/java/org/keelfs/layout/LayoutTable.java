@@ -87,6 +87,8 @@ public final class LayoutTable<R extends ChunkRequest> {
         ANSWER,
         /** Record its changes, then call {@link #onRecorded}. */
         RECORD,
+        /** Have its needs met, call {@link ChunkRequest#onRecalled}, and decide again. */
+        RECALL,
         /** The request waits. A later call of the table returns it. */
         WAIT
     }
@@ -122,6 +124,10 @@ public final class LayoutTable<R extends ChunkRequest> {
                 }
             }
         }
+        if (!request.toRecall.isEmpty()) {
+            request.pending.clear();
+            return Next.RECALL;
+        }
         request.pending.keySet().forEach(i -> closed.add(positionOf(request.wants.get(i))));
         return request.pending.isEmpty() ? Next.ANSWER : Next.RECORD;
     }
@@ -147,6 +153,10 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
         }
+        if (want.use() == ChunkWant.Use.SHARED
+                && (inode == null || !inode.attributes().isSharedDevice())) {
+            return ChunkAnswer.refused(Errno.EPERM);
+        }
         boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
         ChunkId id = inFile ? tables.chunkAt(want.inode(), want.index()) : null;
         Errno restored = id == null ? null : Restores.refusal(tables, id);
@@ -167,17 +177,20 @@ public final class LayoutTable<R extends ChunkRequest> {
                         want,
                         id == null ? null : handedOver.get(id),
                         leases.lastEviction());
-        boolean sealerLives = sealing != null && lives(sealing);
+        boolean sealerLives = row != null && sealing != null && lives(row, sealing);
         LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
+        if (rules.needsRecall(ask, decision) && !request.recalled.contains(want.inode())) {
+            request.toRecall.add(want.inode());
+            return null;
+        }
+        long writer = writer(row, ask);
         if (row == null) {
             return switch (decision) {
                 case ABSENT -> ChunkAnswer.ABSENT;
-                case CREATE -> later(request, i, create(want, request.session, volume, inFile));
+                case CREATE -> later(request, i, create(want, writer, volume, inFile));
                 default -> ChunkAnswer.refused(Errno.ENOLCK);
             };
         }
-        boolean writes = ask.isWriter() && !LayoutRules.asReader(row, ask);
-        long writer = writes ? request.session.value() : 0;
         return switch (decision) {
             case GO_ON, CONTINUE_SEAL ->
                     ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
@@ -189,17 +202,27 @@ public final class LayoutTable<R extends ChunkRequest> {
         };
     }
 
+    /** The {@link ChunkRow#lastWriter} of an epoch that this request begins. */
+    private static long writer(@Nullable ChunkRow row, LayoutRules.Ask ask) {
+        if (ask.isShared()) {
+            return ChunkRow.SHARED;
+        }
+        boolean writes = row == null || (ask.isWriter() && !LayoutRules.asReader(row, ask));
+        return writes ? ask.session().value() : 0;
+    }
+
     private static @Nullable ChunkAnswer later(ChunkRequest request, int i, Pending pending) {
         request.pending.put(i, pending);
         return null;
     }
 
-    private boolean lives(Sealing sealing) {
+    private boolean lives(ChunkRow row, Sealing sealing) {
         return leases.isOpen(sealing.sealer())
-                && leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE;
+                && (row.isShared()
+                        || leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE);
     }
 
-    private Pending create(ChunkWant want, SessionId writer, VolumeRow volume, boolean inFile) {
+    private Pending create(ChunkWant want, long writer, VolumeRow volume, boolean inFile) {
         if (want.wrappedKey().length == 0 || !inFile) {
             throw new FsException(Errno.EINVAL, "a new chunk needs a wrapped key and an index");
         }
@@ -207,12 +230,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         ReplicaSet replicas = placer.position(volume.replicas(), epoch);
         return new Pending(
                 new ChunkChange.Create(
-                        want.inode(),
-                        want.index(),
-                        epoch,
-                        writer.value(),
-                        want.wrappedKey(),
-                        replicas),
+                        want.inode(), want.index(), epoch, writer, want.wrappedKey(), replicas),
                 null,
                 null);
     }

@@ -223,14 +223,14 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var sessions = new Sessions(config.sessionsMax());
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
-        var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
-        var missedWrites = missedWrites(context, table, nodes);
+        var missedWrites = missedWrites(context, table, lockTable, nodes);
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
+        var layouts = new Layouts(context, epochs, nodes, table, leases, issuer);
         NodeLinks links = links(nodes);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
@@ -275,11 +275,12 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private static MissedWriteTracker missedWrites(
-            ServiceContext context, LeaseTable leases, NodeTable nodes) {
+            ServiceContext context, LeaseTable leases, LockTable locks, NodeTable nodes) {
         return new MissedWriteTracker(
                 context.log(),
                 context.clock(),
                 leases,
+                locks,
                 nodes,
                 row -> {
                     var _ = context.log().submit(new PutNodeCommand(row));

@@ -20,6 +20,9 @@ public final class InodeFlags {
     /** FS_NOATIME_FL of FS_IOC_SETFLAGS. */
     private static final int NO_ATIME = 0x80;
 
+    /** The other hosts of a shared block device would not see a write in this mount's buffer. */
+    private static final int UNWRITABLE = IMMUTABLE | Attributes.SHARED_DEVICE;
+
     private InodeFlags() {}
 
     /** may_open of fs/namei.c. */
@@ -28,7 +31,7 @@ public final class InodeFlags {
         boolean writes = OpenFlags.writes(flags) || truncates;
         boolean overwrites = truncates || (flags & OpenFlags.APPEND) == 0;
         boolean refused =
-                has(attributes, IMMUTABLE) || (has(attributes, APPEND_ONLY) && overwrites);
+                has(attributes, UNWRITABLE) || (has(attributes, APPEND_ONLY) && overwrites);
         if (writes && refused) {
             throw new FsException(Errno.EPERM);
         }
@@ -36,7 +39,7 @@ public final class InodeFlags {
 
     /** An immutable file also refuses writes through older handles, as on ext4. */
     public static void requireMayWrite(Attributes attributes) {
-        if (has(attributes, IMMUTABLE)) {
+        if (has(attributes, UNWRITABLE)) {
             throw new FsException(Errno.EPERM);
         }
     }
@@ -44,7 +47,7 @@ public final class InodeFlags {
     /** vfs_fallocate of fs/open.c: an append-only file may only get more room. */
     public static void requireMayAllocate(Attributes attributes, int mode) {
         boolean more = (mode & ~OpenFlags.FALLOC_KEEP_SIZE) != 0;
-        if (has(attributes, IMMUTABLE) || (has(attributes, APPEND_ONLY) && more)) {
+        if (has(attributes, UNWRITABLE) || (has(attributes, APPEND_ONLY) && more)) {
             throw new FsException(Errno.EPERM);
         }
     }

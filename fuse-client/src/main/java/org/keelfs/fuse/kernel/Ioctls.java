@@ -9,6 +9,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Fsxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Ioctl;
+import org.keelfs.model.Attributes;
 
 /**
  * The ioctls of chattr(1), lsattr(1) and xfs_io(8) for files and directories. The kernel checks the
@@ -58,7 +59,7 @@ final class Ioctls {
         require(bytes >= Integer.BYTES && bytes <= Long.BYTES, Errno.EINVAL, ARGUMENT);
         Encoder.clear(x.reply(), Exchange.BODY_AT + Ioctl.OUT_SIZE, Long.BYTES);
         int flags = fs.getAttributes(call, x.inode()).attributes().flags();
-        x.reply().putInt(Exchange.BODY_AT + Ioctl.OUT_SIZE, flags);
+        x.reply().putInt(Exchange.BODY_AT + Ioctl.OUT_SIZE, flags & ~Attributes.SHARED_DEVICE);
         return result(x, bytes);
     }
 

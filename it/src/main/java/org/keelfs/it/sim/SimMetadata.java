@@ -10,6 +10,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.base.InvariantViolation;
 import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.ChunkRequest;
@@ -253,6 +254,8 @@ final class SimMetadata implements SimLeases.Port {
                 var rows = request.changes().stream().map(this::record).toList();
                 whenSynced(() -> onRecorded(request, rows));
             }
+            case RECALL ->
+                    throw new InvariantViolation("no simulated client asks for a SHARED epoch");
             case WAIT -> {
                 // The table returns the request later.
             }

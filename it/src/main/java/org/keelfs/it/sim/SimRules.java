@@ -107,7 +107,7 @@ public class SimRules {
 
     public Round<ReadOutcome> sharedRead(
             ChunkSession session, SectorRun run, List<NodeId> order, RoundTimes times) {
-        return new SharedReadRound(session, run, order, times);
+        return new SharedReadRound(session, run, order, _ -> true, times);
     }
 
     // ---- metadata server ----

@@ -68,14 +68,14 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     }
 
     private void compareChunks(long beganNs) throws InterruptedException {
-        heal(check.check(List.copyOf(chunks)));
+        heal(check.suspicious().check(List.copyOf(chunks)));
         report(table -> table.onChunksCompared(chunks, beganNs), "Replicas were behind");
     }
 
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
             LOG.info("Comparing all replicas of {}", nodes);
-            check.run(this::concerns, this::heal);
+            check.suspicious().run(this::concerns, this::heal);
             report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
         }
     }

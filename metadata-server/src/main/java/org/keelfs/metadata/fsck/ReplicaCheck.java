@@ -40,6 +40,7 @@ final class ReplicaCheck {
     private final Executor executor;
     private final ReplicaQuery query;
     private final TableCheck.Steps steps;
+    private boolean suspectsShared;
 
     /** Receives the verdicts on bad chunks. */
     interface VerdictSink {
@@ -51,6 +52,16 @@ final class ReplicaCheck {
         this.executor = executor;
         this.query = query;
         this.steps = steps;
+    }
+
+    /**
+     * A check for replicas that have probably missed writes. No host repairs a shared device, and
+     * under load none of its replicas looks the same twice. So each difference there counts.
+     */
+    ReplicaCheck suspicious() {
+        var check = new ReplicaCheck(log, executor, query, steps);
+        check.suspectsShared = true;
+        return check;
     }
 
     /** Checks all chunks that pass the filter, and reports the bad ones in batches. */
@@ -99,7 +110,13 @@ final class ReplicaCheck {
             Map<ChunkId, Verdict> earlier = new HashMap<>();
             before.forEach(verdict -> earlier.put(verdict.row().id(), verdict));
             before = lookAt(before.stream().map(v -> v.row().id()).toList());
-            bad = before.stream().filter(v -> v.confirms(earlier.get(v.row().id()))).toList();
+            bad =
+                    before.stream()
+                            .filter(
+                                    v ->
+                                            (suspectsShared && v.row().isShared())
+                                                    || v.confirms(earlier.get(v.row().id())))
+                            .toList();
         }
         return bad;
     }
@@ -152,7 +169,10 @@ final class ReplicaCheck {
                 tables -> {
                     InodeRow file = tables.inode(row.inode());
                     VolumeRow volume = file == null ? null : tables.volume(file.volume());
-                    if (file == null || volume == null || row.origin() != null) {
+                    if (file == null
+                            || volume == null
+                            || row.origin() != null
+                            || file.attributes().isSharedDevice()) {
                         return false;
                     }
                     long sectors = file.attributes().allocatedSectors();

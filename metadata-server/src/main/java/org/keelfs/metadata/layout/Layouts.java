@@ -17,9 +17,12 @@ import org.keelfs.layout.ChunkWant;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.LayoutTable;
+import org.keelfs.lease.LeaseState;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
@@ -28,6 +31,7 @@ import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
+import org.keelfs.namespace.InodeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
@@ -50,6 +54,9 @@ import org.slf4j.LoggerFactory;
 public final class Layouts {
     private static final Logger LOG = LoggerFactory.getLogger(Layouts.class);
 
+    /** A silent holder of a lease is evicted earlier. */
+    private static final long RECALL_NS = 60_000_000_000L;
+
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final MetadataLog log;
     private final Executor executor;
@@ -57,6 +64,7 @@ public final class Layouts {
     private final Epochs epochs;
     private final NodeTable nodes;
     private final LeaseTable leases;
+    private final LeaseDriver recalls;
     private final CapabilityIssuer issuer;
     private final LayoutTable<Work> table;
 
@@ -64,16 +72,16 @@ public final class Layouts {
     private List<Work> parked = new ArrayList<>();
 
     public Layouts(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             Epochs epochs,
             NodeTable nodes,
             LeaseTable leases,
+            LeaseDriver recalls,
             CapabilityIssuer issuer) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.recalls = recalls;
         this.epochs = epochs;
         this.nodes = nodes;
         this.leases = leases;
@@ -115,9 +123,17 @@ public final class Layouts {
                 want.getWrappedKey().toByteArray(),
                 want.getKnownEpoch(),
                 want.getNewEpoch(),
-                want.getFreeze()
-                        ? ChunkWant.Use.FREEZE
-                        : want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ);
+                use(want));
+    }
+
+    private static ChunkWant.Use use(LayoutWant want) {
+        if (want.getShared()) {
+            return ChunkWant.Use.SHARED;
+        }
+        if (want.getFreeze()) {
+            return ChunkWant.Use.FREEZE;
+        }
+        return want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ;
     }
 
     private ReplicaSet position(int replicas, long epoch) {
@@ -142,6 +158,10 @@ public final class Layouts {
         if (leases.isReclaiming(work.session())) {
             // Wait until the leases are reclaimed. EAGAIN would make the mount ask in a loop.
             parked.add(work);
+        } else if (work.wants.size() > 1 && work.wants.stream().anyMatch(LayoutWant::getShared)) {
+            // A request that keeps one file from others must not wait for a second one.
+            work.reply.complete(
+                    reply(work.wants.stream().map(w -> refusal(w, Errno.EINVAL)).toList()));
         } else if (work.wants.stream().anyMatch(ChunkSearch::isOne)) {
             int count = work.wants.size();
             work.reply.complete(
@@ -165,6 +185,7 @@ public final class Layouts {
             switch (log.read(tables -> table.decide(work, tables, now))) {
                 case ANSWER -> answer(work);
                 case RECORD -> record(work);
+                case RECALL -> recall(work);
                 case WAIT -> {
                     // The table returns the request later.
                 }
@@ -172,6 +193,41 @@ public final class Layouts {
         } catch (RuntimeException e) {
             work.reply.completeExceptionally(e);
         }
+    }
+
+    /** No other session gets a lease on the file from the end of the recall until the answer. */
+    private void recall(Work work) {
+        long deadlineNs = clock.nanoTime() + RECALL_NS;
+        recalls.request(
+                work.session(),
+                work.needs(),
+                new LeaseDriver.Waiter() {
+                    @Override
+                    public void granted(long token, List<LeaseState> states) {
+                        var _ =
+                                work.reply.whenCompleteAsync(
+                                        (_, _) -> recalls.applied(token), executor);
+                        work.onRecalled();
+                        goOn(work);
+                    }
+
+                    @Override
+                    public void refused() {
+                        work.reply.completeExceptionally(
+                                new RpcException(RpcStatus.SESSION_GONE, "the session is over"));
+                    }
+
+                    @Override
+                    public boolean isOver(long nowNs) {
+                        return nowNs - deadlineNs >= 0;
+                    }
+
+                    @Override
+                    public void expired() {
+                        work.reply.complete(
+                                reply(List.of(refusal(work.wants.getFirst(), Errno.EAGAIN))));
+                    }
+                });
     }
 
     /**
@@ -214,9 +270,15 @@ public final class Layouts {
         if (answer.refusal() != null) {
             return refusal(want, answer.refusal());
         }
-        return answer.chunk() == null
-                ? base(want).setAbsent(true).build()
-                : describe(asker, want, answer, answer.chunk());
+        Layout.Builder layout =
+                answer.chunk() == null
+                        ? base(want).setAbsent(true)
+                        : describe(asker, want, answer, answer.chunk());
+        InodeRow device =
+                want.getShared()
+                        ? log.read(tables -> tables.inode(new InodeId(want.getInode())))
+                        : null;
+        return layout.setFileSize(device == null ? 0 : device.attributes().size()).build();
     }
 
     private static Layout.Builder base(LayoutWant want) {
@@ -227,9 +289,11 @@ public final class Layouts {
         return base(want).setErrno(errno.number()).build();
     }
 
-    private Layout describe(Asker asker, LayoutWant want, ChunkAnswer answer, ChunkRow row) {
+    private Layout.Builder describe(
+            Asker asker, LayoutWant want, ChunkAnswer answer, ChunkRow row) {
         Hint hint = answer.hint();
-        boolean writable = row.lastWriter() == asker.session().value();
+        boolean writable =
+                row.lastWriter() == (want.getShared() ? ChunkRow.SHARED : asker.session().value());
         int rights =
                 CapabilityRights.READ
                         | CapabilityRights.SEAL
@@ -264,7 +328,7 @@ public final class Layouts {
         for (NodeId id : row.replicas().nodes()) {
             layout.addReplicas(nodes.describe(id, issuer.sign(id, capability), nowNs));
         }
-        return layout.build();
+        return layout;
     }
 
     /** The sealer reports the chunk OPEN. Answers whether the epoch is still current. */

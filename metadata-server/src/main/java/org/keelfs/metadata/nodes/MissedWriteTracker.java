@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseTable;
+import org.keelfs.lock.LockTable;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
@@ -13,6 +14,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.proto.MetadataProto.MissedWrite;
@@ -26,7 +28,12 @@ import org.keelfs.wire.proto.MetadataProto.MountReport;
  * @param store submits a changed row to the log
  */
 public record MissedWriteTracker(
-        MetadataLog log, Clock clock, LeaseTable leases, NodeTable nodes, Consumer<NodeRow> store) {
+        MetadataLog log,
+        Clock clock,
+        LeaseTable leases,
+        LockTable locks,
+        NodeTable nodes,
+        Consumer<NodeRow> store) {
     private static final int LIMIT = NodeTable.MISSED_CHUNKS_MAX;
 
     /** Records in the rows of the nodes which comparisons are due, for the next leader. */
@@ -72,16 +79,28 @@ public record MissedWriteTracker(
 
     /** The session has lost its connection, or is being evicted. It still has its leases. */
     public void onSilent(SessionId session) {
-        List<InodeId> files = leases.writable(session, LIMIT);
+        List<InodeId> files = new ArrayList<>(leases.writable(session, LIMIT));
+        files.addAll(log.read(tables -> sharedDevices(tables, session)));
         List<ChunkRow> rows = log.read(tables -> chunksOf(tables, files));
         long nowNs = clock.nanoTime();
-        if (files.size() == LIMIT || rows.size() >= LIMIT) {
+        if (files.size() >= LIMIT || rows.size() >= LIMIT) {
             compareAll(nowNs);
             return;
         }
         for (ChunkRow row : rows) {
             row.replicas().nodes().forEach(node -> nodes.onMissed(node, row.id(), nowNs));
         }
+    }
+
+    /** The host of a shared block device has a lock on it, and no lease. */
+    private List<InodeId> sharedDevices(Tables tables, SessionId session) {
+        return locks.used(session).stream()
+                .limit(LIMIT)
+                .filter(
+                        id ->
+                                tables.inode(id) instanceof InodeRow file
+                                        && file.attributes().isSharedDevice())
+                .toList();
     }
 
     private static List<ChunkRow> chunksOf(Tables tables, List<InodeId> files) {

@@ -38,7 +38,27 @@ public final class Blockers {
 
     /** Answers EXPLAIN. */
     void explain(RpcRequest rpc, ExplainRequest request) {
-        SessionId asking = sessions.require(request.getSession(), rpc.peer()).id();
+        Session asking = sessions.require(request.getSession(), rpc.peer());
+        List<Blocker> all =
+                request.getLocked() == 0
+                        ? inTheWayOf(asking.id())
+                        : lockHolders(asking, new InodeId(request.getLocked()));
+        int shown = Math.min(all.size(), MessageLimits.BLOCKERS_MAX);
+        rpc.reply(ExplainReply.newBuilder().addAllBlockers(all.subList(0, shown)).build());
+    }
+
+    private List<Blocker> lockHolders(Session asking, InodeId inode) {
+        return locks.holders(inode).stream()
+                .filter(id -> !id.equals(asking.id()))
+                .filter(
+                        id ->
+                                sessions.find(id) instanceof Session holder
+                                        && holder.volume() == asking.volume())
+                .map(id -> blocker(inode, id).setLock(true).build())
+                .toList();
+    }
+
+    private List<Blocker> inTheWayOf(SessionId asking) {
         var reply = ExplainReply.newBuilder();
         leases.blockers(asking)
                 .forEach(
@@ -52,9 +72,7 @@ public final class Blockers {
                             .setLock(true)
                             .setPid((int) lock.process()));
         }
-        List<Blocker> all = reply.getBlockersList();
-        int shown = Math.min(all.size(), MessageLimits.BLOCKERS_MAX);
-        rpc.reply(ExplainReply.newBuilder().addAllBlockers(all.subList(0, shown)).build());
+        return reply.getBlockersList();
     }
 
     private Blocker.Builder blocker(InodeId inode, SessionId holder) {
@@ -64,6 +82,7 @@ public final class Blockers {
                 .setInode(inode.value())
                 .setDirectory(directory == null ? 0 : directory.value())
                 .setHolder(session == null ? "session " + holder : session.description())
+                .setDisconnected(session == null || session.peer() == null)
                 .setSilentMs(leases.silentNs(holder, clock.nanoTime()) / 1_000_000);
     }
 }

@@ -32,6 +32,7 @@ import org.keelfs.metadata.lease.Neighbours;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.nodes.NodeRows;
 import org.keelfs.metadata.nodes.NodeTable;
@@ -226,7 +227,14 @@ class LayoutsTest {
                 new CapabilityIssuer(
                         new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]), clock, 60_000);
         nodes = new NodeTable(List.of(), SECOND, clock.nanoTime());
-        layouts = new Layouts(log, Runnable::run, clock, epochs, nodes, table, issuer);
+        layouts =
+                new Layouts(
+                        new ServiceContext(log, Runnable::run, clock),
+                        epochs,
+                        nodes,
+                        table,
+                        leases,
+                        issuer);
         log.isLate = true;
     }
 

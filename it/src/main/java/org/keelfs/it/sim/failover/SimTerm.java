@@ -121,7 +121,6 @@ final class SimTerm implements RpcHandler {
         var sessions = new Sessions(SESSIONS_MAX);
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(keys, clock, NEVER_MS);
-        var layouts = new Layouts(log, executor, clock, epochs, nodes, table, issuer);
         var lockTable = new LockTable(LockTableConfig.forHeap(1 << 28), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
@@ -129,10 +128,11 @@ final class SimTerm implements RpcHandler {
                 row -> {
                     var _ = log.submit(new PutNodeCommand(row));
                 };
-        var missedWrites = new MissedWriteTracker(log, clock, table, nodes, store);
+        var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, store);
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
+        var layouts = new Layouts(context, epochs, nodes, table, leases, issuer);
         var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
         var fencer = new Fencer(log, executor, links, issuer);
         var healer = new Healer(log, executor, clock, nodes, links, layouts, issuer, NEVER_MS);

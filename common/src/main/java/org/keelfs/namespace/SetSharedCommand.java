@@ -1,0 +1,50 @@
+package org.keelfs.namespace;
+
+import java.util.function.Consumer;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SectorRun;
+
+/**
+ * Makes a file a shared block device, or an ordinary file again. Before the latter, the sender ends
+ * all SHARED epochs of the file, and keeps its lease (DESIGN, "Block devices").
+ *
+ * @param allocatedSectors of the file, as the sender has counted them. The hosts of a shared device
+ *     do not report theirs
+ */
+public record SetSharedCommand(InodeId inode, boolean shared, long allocatedSectors)
+        implements NamespaceCommand<InodeRow> {
+    @Override
+    public InodeRow check(NamespaceTables tables, Origin origin) {
+        InodeRow row = NamespaceReads.inode(tables, origin.volume(), inode);
+        boolean wholeSectors = row.attributes().size() % SectorRun.SECTOR_BYTES == 0;
+        if (!row.attributes().isRegular() || (shared && !wholeSectors) || allocatedSectors < 0) {
+            throw new FsException(Errno.EINVAL, "not a regular file of whole sectors");
+        }
+        if (!Permissions.isOwnerOrCapable(row, origin.caller())
+                || row.hasFlag(InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY)) {
+            throw new FsException(Errno.EPERM, "not the owner, or append-only or immutable");
+        }
+        return row;
+    }
+
+    @Override
+    public CommandOutcome apply(InodeRow row, NamespaceTables tables, Origin origin) {
+        InodeEdit edit = InodeEdit.of(row).contentChanged(origin.timeNs());
+        int others = row.attributes().flags() & ~Attributes.SHARED_DEVICE;
+        // tar(1) takes a file without blocks for one hole.
+        long sectors = shared ? Math.max(1, allocatedSectors) : allocatedSectors;
+        edit.attributes =
+                edit.attributes
+                        .withFlags(shared ? others | Attributes.SHARED_DEVICE : others)
+                        .withSize(row.attributes().size(), sectors);
+        return CommandOutcome.ofInode(edit.put(tables));
+    }
+
+    @Override
+    public void forEachTouched(NamespaceTables tables, Consumer<InodeId> action) {
+        action.accept(inode);
+    }
+}
