@@ -13,6 +13,7 @@ import org.keelfs.cli.cluster.ClusterCommand;
 import org.keelfs.cli.cluster.DownCommand;
 import org.keelfs.cli.cluster.UpCommand;
 import org.keelfs.cli.mount.BenchCommand;
+import org.keelfs.cli.mount.BlockCommand;
 import org.keelfs.cli.mount.GetCommand;
 import org.keelfs.cli.mount.LsCommand;
 import org.keelfs.cli.mount.MountCommand;
@@ -39,6 +40,7 @@ import picocli.CommandLine.Command;
             PutCommand.class,
             GetCommand.class,
             LsCommand.class,
+            BlockCommand.class,
             StatusCommand.class,
             DashboardCommand.class,
             DebugCommand.class,

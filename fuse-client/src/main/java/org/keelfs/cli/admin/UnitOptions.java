@@ -6,7 +6,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /** Converters for options that take a time or a size above zero, in the units of settings. */
-final class UnitOptions {
+public final class UnitOptions {
     private UnitOptions() {}
 
     /** A time such as {@code 30m}. */
@@ -26,6 +26,14 @@ final class UnitOptions {
     }
 
     /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
+    /** The size of a block device, bytes. */
+    public static final class DeviceSize implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return parse(Quantity.SIZE, text, "1024T");
+        }
+    }
+
     private static long parse(Quantity quantity, String text, String max) {
         try {
             long value = quantity.parse(text);

@@ -13,6 +13,7 @@ import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.model.Caller;
 import picocli.CommandLine.Option;
@@ -23,6 +24,7 @@ final class VolumeSession implements AutoCloseable {
 
     private final ClientStack stack;
     private final VolumeFiles files;
+    private final BlockDevices devices;
 
     /** Options of commands that work on the files of a volume. */
     static final class Options {
@@ -48,6 +50,13 @@ final class VolumeSession implements AutoCloseable {
         @Nullable String volume;
 
         VolumeSession open() throws IOException {
+            return open("(command)");
+        }
+
+        /**
+         * @param purpose names this client in {@code keelfs status}
+         */
+        VolumeSession open(String purpose) throws IOException {
             var settings =
                     new ClientSettings(config == null ? InstallPaths.of(dir).client() : config);
             if (volume != null) {
@@ -59,7 +68,7 @@ final class VolumeSession implements AutoCloseable {
             settings.set("state-dir", stateDir.toString());
             // At the end of the process, also by Ctrl-C.
             Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
-            ClientStack stack = ClientStack.open(settings.conclude());
+            ClientStack stack = ClientStack.open(settings.conclude(), purpose);
             Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
             return new VolumeSession(stack);
         }
@@ -68,7 +77,13 @@ final class VolumeSession implements AutoCloseable {
     private VolumeSession(ClientStack stack) throws IOException {
         this.stack = stack;
         int pid = Math.toIntExact(ProcessHandle.current().pid());
-        this.files = new VolumeFiles(stack.fileSystem(), new Call(caller(), pid, UMASK, true));
+        var call = new Call(caller(), pid, UMASK, true);
+        this.files = new VolumeFiles(stack.fileSystem(), call);
+        this.devices = stack.devices(call);
+    }
+
+    BlockDevices devices() {
+        return devices;
     }
 
     VolumeFiles files() {

@@ -8,6 +8,7 @@ public final class OpenFlags {
     public static final int ACCESS_MASK = 3;
     public static final int READ_ONLY = 0;
     public static final int WRITE_ONLY = 1;
+    public static final int READ_WRITE = 2;
     public static final int EXCLUSIVE = 0x80;
     public static final int TRUNCATE = 0x200;
     public static final int APPEND = 0x400;

@@ -11,7 +11,7 @@ import org.keelfs.crypto.MasterKey;
 /**
  * Makes the keys of new chunks, and keeps the decrypted keys of the last used chunks. Thread-safe.
  */
-final class ChunkKeys {
+public final class ChunkKeys {
     /** About 400 bytes each. A missing key costs some microseconds. */
     private static final int KEYS_MAX = 2 * Flusher.SENDING_FILES_MAX;
 
@@ -20,12 +20,12 @@ final class ChunkKeys {
     /** By their wrapped bytes. The least recently used key comes first. Guarded by this. */
     private final Map<ByteBuffer, ChunkKey> keys = BoundedMap.lru(KEYS_MAX);
 
-    ChunkKeys(MasterKey master) {
+    public ChunkKeys(MasterKey master) {
         this.master = master;
     }
 
     /** A random key, encrypted for the metadata server. */
-    byte[] newWrapped() {
+    public byte[] newWrapped() {
         ChunkKey key = ChunkKey.random();
         byte[] wrapped = master.wrap(key);
         var _ = remembered(wrapped, () -> key);
@@ -33,7 +33,7 @@ final class ChunkKeys {
     }
 
     /** The key of a chunk. EIO when it belongs to another volume. */
-    ChunkKey of(OpenChunk chunk) {
+    public ChunkKey of(OpenChunk chunk) {
         return remembered(chunk.wrappedKey(), () -> master.unwrap(chunk.wrappedKey()));
     }
 

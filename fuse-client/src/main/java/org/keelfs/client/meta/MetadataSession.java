@@ -426,6 +426,11 @@ public final class MetadataSession implements AutoCloseable {
         }
     }
 
+    /** Renews now, and waits for that. The server learns the name of a client from its renewals. */
+    public void renew() {
+        renew(current());
+    }
+
     /** A restarted server answers BUSY. The next renewal shows whether it restarted. */
     private void noteBusy(RpcException e) {
         OpenSession s = session;

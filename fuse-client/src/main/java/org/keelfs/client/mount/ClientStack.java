@@ -26,6 +26,9 @@ import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.block.BlockDevices;
+import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
 import org.keelfs.client.data.DataConfig;
@@ -121,6 +124,7 @@ public final class ClientStack implements AutoCloseable {
     private final NodeConnections nodes;
     private final BufferedFileData data;
     private final Vfs vfs;
+    private final BlockParts blockParts;
     private final MountInspector inspector;
     private final Meters meters;
     private final MountConfig config;
@@ -206,6 +210,7 @@ public final class ClientStack implements AutoCloseable {
                         config.accessRule(),
                         notifier,
                         kernel);
+        this.blockParts = new BlockParts(vfs, session, locks, io, master, blocking);
         serving = true;
     }
 
@@ -250,7 +255,16 @@ public final class ClientStack implements AutoCloseable {
 
     /** {@link #open(MountConfig, String, Activity, KernelCache)} without an adapter. */
     public static ClientStack open(MountConfig config) {
-        return open(config, "(command)", new Activity(List::of), KernelCache.NONE);
+        return open(config, "(command)");
+    }
+
+    /**
+     * The same for a client that people should recognize in {@code keelfs status}.
+     *
+     * @param purpose stands in the place of the mounted directory
+     */
+    public static ClientStack open(MountConfig config, String purpose) {
+        return open(config, purpose, new Activity(List::of), KernelCache.NONE);
     }
 
     /**
@@ -381,6 +395,11 @@ public final class ClientStack implements AutoCloseable {
     /** Tells what happens on this mount. */
     public MountInspector inspector() {
         return inspector;
+    }
+
+    /** The block devices of the volume, for this user. */
+    public BlockDevices devices(Call call) {
+        return new BlockDevices(blockParts, call);
     }
 
     public Vfs fileSystem() {

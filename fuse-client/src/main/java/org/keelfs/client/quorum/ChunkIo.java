@@ -15,6 +15,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -170,6 +171,15 @@ public final class ChunkIo implements AutoCloseable {
     /** Rounds of this mount, for metrics. */
     public RoundStatistics rounds() {
         return opener.rounds();
+    }
+
+    /**
+     * The chunks of a shared block device.
+     *
+     * @param newKey makes the wrapped key of a new chunk
+     */
+    public SharedIo shared(InodeId device, Supplier<byte[]> newKey) {
+        return new SharedIo(opener, new SharedChunks(opener, device, newKey, workers));
     }
 
     private ChunkState state(Want want) {

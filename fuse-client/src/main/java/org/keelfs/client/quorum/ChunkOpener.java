@@ -98,6 +98,14 @@ final class ChunkOpener {
         this.shared = new OpenChunk.Shared(layouts, nodes, ticker, config, this::renewInBackground);
     }
 
+    OpenChunk.Shared shared() {
+        return shared;
+    }
+
+    CounterSource counters() {
+        return counters;
+    }
+
     Deadlines deadlines() {
         return deadlines;
     }
@@ -248,7 +256,10 @@ final class ChunkOpener {
     private void onChunk(Opening opening, Layout layout) {
         layout.getReplicasList().forEach(shared.nodes()::learn);
         OpenChunk known = opening.state.open();
-        ChunkGrant grant = grant(layout);
+        // The server decides the mode: the lease may have become WRITE while the answer was on its
+        // way.
+        ChunkGrant grant =
+                grant(layout, layout.getWritable() ? ChunkGrant.Mode.WRITE : ChunkGrant.Mode.READ);
         if (known != null && known.grant().equals(grant) && known.stale() == 0) {
             known.renew(layout);
             opening.state.opened(opening.result, known);
@@ -285,14 +296,12 @@ final class ChunkOpener {
                 && layout.getWrappedKey().equals(ByteString.copyFrom(opening.offeredKey));
     }
 
-    private ChunkGrant grant(Layout layout) {
+    ChunkGrant grant(Layout layout, ChunkGrant.Mode mode) {
         var nodes = new ArrayList<NodeId>();
         for (Replica replica : layout.getReplicasList()) {
             nodes.add(new NodeId(replica.getNode()));
         }
-        // The server decides the mode: the lease may have become WRITE while the answer was on its
-        // way.
-        var mode = layout.getWritable() ? ChunkGrant.Mode.WRITE : ChunkGrant.Mode.READ;
+
         return new ChunkGrant(
                 new ChunkId(layout.getChunk()),
                 layout.getEpoch(),
@@ -308,16 +317,18 @@ final class ChunkOpener {
             again(opening, "a seal in this epoch did not come to an end", chunk.epoch());
             return;
         }
+        guard(opening, seal(chunk, layout).thenAccept(outcome -> onSeal(opening, chunk, outcome)));
+    }
+
+    /** Runs the seal that a layout asks for. */
+    CompletableFuture<SealOutcome> seal(OpenChunk chunk, Layout layout) {
         Hint hint = layout.hasHint() ? RegisterCodec.decode(layout.getHint()) : null;
         var plan =
                 new SealPlan(chunk.grant(), chunk.grant().set(), hint, times(config.attemptMs()));
         SealRound round = layout.getCopy() ? new CopySeal(plan) : new SealRound(plan);
         var driver = new RoundDriver<>(chunk, round);
-        guard(
-                opening,
-                rounds.timed(RoundStatistics.Kind.SEAL, driver.start())
-                        .whenComplete((_, _) -> driver.release())
-                        .thenAccept(outcome -> onSeal(opening, chunk, outcome)));
+        return rounds.timed(RoundStatistics.Kind.SEAL, driver.start())
+                .whenComplete((_, _) -> driver.release());
     }
 
     private void onSeal(Opening opening, OpenChunk chunk, SealOutcome outcome) {
@@ -363,7 +374,7 @@ final class ChunkOpener {
      * Reports the chunk to the server. Returns whether the epoch is still current. Never completes
      * exceptionally.
      */
-    private CompletableFuture<Boolean> report(OpenChunk chunk) {
+    CompletableFuture<Boolean> report(OpenChunk chunk) {
         return layouts.sealed(chunk.id(), chunk.epoch())
                 .handle(
                         (accepted, thrown) -> {

@@ -56,8 +56,10 @@ public final class MissedWrites {
 
     /**
      * @param answer null: none will come
+     * @param excused whether a refused write needs no repair
      */
-    void onSettled(NodeId node, RegisterRequest request, @Nullable SectorAnswer answer) {
+    void onSettled(
+            NodeId node, RegisterRequest request, @Nullable SectorAnswer answer, boolean excused) {
         if (answer == null) {
             failing.merge(
                     node,
@@ -67,7 +69,7 @@ public final class MissedWrites {
             failing.remove(node);
         }
         if (request instanceof RegisterRequest.Write) {
-            if (!(answer instanceof SectorAnswer.Replied(RegisterReply.Stored _))) {
+            if (!excused && !(answer instanceof SectorAnswer.Replied(RegisterReply.Stored _))) {
                 add(node, request.chunk().value());
             }
             writesInFlight.decrementAndGet();

@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
+import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
@@ -94,7 +95,7 @@ final class RoundDriver<O> implements AnswerSink {
     public void onAnswer(
             NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
         chunk.onSettled(from, true);
-        chunk.nodes().missed().onSettled(from, request, answer);
+        chunk.nodes().missed().onSettled(from, request, answer, isSettledBySeal(answer));
         switch (answer) {
             case SectorAnswer.Replied(RegisterReply reply) ->
                     enter(
@@ -115,9 +116,18 @@ final class RoundDriver<O> implements AnswerSink {
     @Override
     public void onFailure(NodeId from, RegisterRequest request, String why) {
         chunk.onSettled(from, false);
-        chunk.nodes().missed().onSettled(from, request, null);
+        chunk.nodes().missed().onSettled(from, request, null, false);
         LOG.debug("{} of {} failed: {}", request.getClass().getSimpleName(), request.chunk(), why);
         fail(from, request);
+    }
+
+    /**
+     * The server repairs a shared device with a fresh epoch. If the STALEs that follow counted as
+     * missed writes, each repair would cause the next one.
+     */
+    private boolean isSettledBySeal(SectorAnswer answer) {
+        return chunk.grant().mode() == ChunkGrant.Mode.SHARED
+                && answer instanceof SectorAnswer.Replied(RegisterReply.Stale _);
     }
 
     private void fail(NodeId from, RegisterRequest request) {

@@ -1,7 +1,9 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.locks.LockSupport;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
@@ -20,6 +22,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CloneCommand;
+import org.keelfs.namespace.SetSharedCommand;
 
 /**
  * copy_file_range(2): copies whole chunks by reference (decision 0070), and the rest through this
@@ -37,6 +40,11 @@ final class CopyOperations {
 
     /** Attempts to clone while other local programs write. Then the bytes are copied. */
     private static final int ATTEMPTS_MAX = 3;
+
+    /** Attempts to clone a whole file while chunks are healed, and the pause between them. */
+    private static final int MOVE_ATTEMPTS_MAX = 200;
+
+    private static final long MOVE_PAUSE_NS = 50_000_000;
 
     private final NamespaceWriter writer;
     private final MetadataCache cache;
@@ -86,6 +94,76 @@ final class CopyOperations {
         }
         long cloned = clone(call, range);
         return cloned > 0 ? cloned : copyBytes(call, range);
+    }
+
+    /**
+     * Makes an empty file a clone of another one, as it is at one moment. One lease covers all
+     * steps, so no chunk of a shared device gets a writer before all are frozen.
+     */
+    void cloneFile(Call call, InodeId source, InodeId target) {
+        try (LeaseUse _ = reading(call, source);
+                LeaseUse _ = writing(call, target)) {
+            long size = reader.underLease(call, source).size();
+            for (Frozen part : freeze(source, size)) {
+                long from = part.first * chunkBytes;
+                var range =
+                        new Range(source, from, target, Handles.NONE, from, size - from)
+                                .first((long) part.count * chunkBytes);
+                cloneFrozen(
+                        call,
+                        new WholeChunks(range, part.first, part.first, part.count),
+                        part.sectors);
+            }
+        }
+    }
+
+    /** Chunks of one command, and their sectors with data. */
+    private record Frozen(long first, int count, long sectors) {}
+
+    /** Gives all chunks of a file an epoch without a writer. */
+    private List<Frozen> freeze(InodeId file, long size) {
+        data.flush(file);
+        var parts = new ArrayList<Frozen>();
+        long chunks = FileSize.chunks(size, chunkBytes);
+        for (long first = 0; first < chunks; first += CloneCommand.COUNT_MAX) {
+            int count = (int) Math.min(CloneCommand.COUNT_MAX, chunks - first);
+            parts.add(new Frozen(first, count, data.freeze(file, first, first + count)));
+        }
+        return parts;
+    }
+
+    /** The server refuses a clone while a chunk moves to another node. */
+    private void cloneFrozen(Call call, WholeChunks chunks, long sectors) {
+        for (int attempt = 0; attempt < MOVE_ATTEMPTS_MAX; attempt++) {
+            try (FileState from = states.locked(call, chunks.range.source);
+                    FileState to = states.locked(call, chunks.range.target)) {
+                if (cloneLocked(call, chunks, sectors, from, to) > 0) {
+                    return;
+                }
+            }
+            LockSupport.parkNanos(MOVE_PAUSE_NS);
+        }
+        throw new FsException(Errno.EBUSY, "its chunks are being healed: try again later");
+    }
+
+    /**
+     * See {@link SetSharedCommand}. The lease keeps new SHARED epochs away until the flag is gone.
+     */
+    void setShared(Call call, InodeId inode, boolean shared) {
+        try (LeaseUse _ = reading(call, inode)) {
+            Attributes now = reader.underLease(call, inode);
+            long sectors =
+                    shared
+                            ? now.allocatedSectors()
+                            : freeze(inode, now.size()).stream().mapToLong(Frozen::sectors).sum();
+            try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
+                var _ =
+                        writer.submitOne(
+                                writer.issue(
+                                        call.caller(),
+                                        new SetSharedCommand(inode, shared, sectors)));
+            }
+        }
     }
 
     private long copyBytes(Call call, Range range) {

@@ -209,6 +209,16 @@ public final class Vfs implements FileSystem {
         }
     }
 
+    /** {@link CopyOperations#cloneFile}, for the snapshot of a block device. */
+    public void cloneFile(Call call, InodeId source, InodeId target) {
+        copies.cloneFile(call, source, target);
+    }
+
+    /** Makes a file a shared block device, or ends all its SHARED epochs and makes it a file. */
+    public void setShared(Call call, InodeId inode, boolean shared) {
+        copies.setShared(call, inode, shared);
+    }
+
     // ---- numbers ----
 
     private InodeId in(InodeId nodeid) {

@@ -320,6 +320,11 @@ final class ArchitectureTest {
         }
 
         @Test
+        void blockDevicesUseFilesAndTheQuorum() {
+            clientPackageUses("block", "api", "vfs", "data", "quorum", "meta", "lock");
+        }
+
+        @Test
         void fileLocksNeedOnlyTheSession() {
             clientPackageUses("lock", "meta");
         }

@@ -1,0 +1,21 @@
+package org.keelfs.client.block;
+
+import java.util.concurrent.Executor;
+import org.keelfs.client.lock.FileLocks;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.quorum.ChunkIo;
+import org.keelfs.client.vfs.Vfs;
+import org.keelfs.crypto.MasterKey;
+
+/**
+ * The parts of a client that block devices use.
+ *
+ * @param workers runs tasks that wait, each on a thread of its own
+ */
+public record BlockParts(
+        Vfs files,
+        MetadataSession session,
+        FileLocks locks,
+        ChunkIo io,
+        MasterKey master,
+        Executor workers) {}

@@ -1,0 +1,97 @@
+package org.keelfs.client.block;
+
+import java.nio.ByteBuffer;
+import java.util.BitSet;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.client.data.ChunkKeys;
+import org.keelfs.client.quorum.OpenChunk;
+import org.keelfs.client.quorum.SharedIo;
+import org.keelfs.crypto.DamagedSectorException;
+import org.keelfs.crypto.SectorCipher;
+import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.Timestamp;
+import org.keelfs.register.ValueRun;
+
+/**
+ * The plaintext of one run of a request. Encrypts it, or receives it. Used by one round at a time.
+ */
+final class PlainRun implements SharedIo.RunTarget {
+    private static final int SECTOR = SectorRun.SECTOR_BYTES;
+    private static final byte[] ZEROS = new byte[SECTOR];
+
+    private final SectorCipher cipher;
+    private final ChunkKeys keys;
+    private final SectorRun run;
+    private final ByteBuffer bytes;
+
+    /** Sectors of the run that the answer has filled, from 0. */
+    private final BitSet received = new BitSet();
+
+    PlainRun(SectorCipher cipher, ChunkKeys keys, SectorRun run, ByteBuffer bytes) {
+        this.cipher = cipher;
+        this.keys = keys;
+        this.run = run;
+        this.bytes = bytes;
+    }
+
+    /** Fills and returns {@code stored}. */
+    PayloadBuffer encrypt(OpenChunk chunk, Timestamp timestamp, PayloadBuffer stored) {
+        ByteBuffer to = stored.bytes();
+        try (SectorCipher.Pass pass = cipher.begin()) {
+            pass.use(keys.of(chunk), chunk.keyId(), timestamp);
+            for (int i = 0; i < run.count(); i++) {
+                pass.encrypt(
+                        run.first() + i, bytes, i * SECTOR, to, i * Payload.STORED_SECTOR_BYTES);
+            }
+        }
+        return stored;
+    }
+
+    /** Overwrites the plaintext, as the answer does again. */
+    @Override
+    public boolean isAuthentic(OpenChunk chunk, ValueRun value) {
+        if (!run.contains(value.run())) {
+            return false;
+        }
+        if (!(value.payload() instanceof PayloadBuffer stored)) {
+            return true;
+        }
+        ByteBuffer from = stored.bytes();
+        try (SectorCipher.Pass pass = cipher.begin()) {
+            pass.use(keys.of(chunk), chunk.keyId(), value.timestamp());
+            for (int i = 0; i < value.run().count(); i++) {
+                int sector = value.run().first() + i;
+                pass.decrypt(
+                        sector,
+                        from,
+                        i * Payload.STORED_SECTOR_BYTES,
+                        bytes,
+                        (sector - run.first()) * SECTOR);
+            }
+            return true;
+        } catch (DamagedSectorException _) {
+            return false;
+        }
+    }
+
+    @Override
+    public void accept(OpenChunk chunk, ValueRun value) {
+        if (!isAuthentic(chunk, value)) {
+            throw new FsException(Errno.EIO, chunk.id() + " " + value.run() + " has a wrong tag");
+        }
+        received.set(
+                value.run().first() - run.first(),
+                value.run().end() - run.first(),
+                !value.isHole());
+    }
+
+    /** Fills the holes, and the sectors that were never written. */
+    void zeroTheRest() {
+        for (int i = received.nextClearBit(0); i < run.count(); i = received.nextClearBit(i + 1)) {
+            bytes.put(i * SECTOR, ZEROS);
+        }
+    }
+}

@@ -1,0 +1,258 @@
+package org.keelfs.client.quorum;
+
+import com.google.protobuf.ByteString;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
+import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.ChunkSession;
+import org.keelfs.register.QuorumLost;
+import org.keelfs.register.SealOutcome;
+import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The open chunks of one shared block device (R8). Joins their SHARED epochs, and seals the fresh
+ * ones. Needs no lease: only a later epoch ends the use of a chunk. Thread-safe. Calls wait for the
+ * metadata server and the nodes without a limit, until an interrupt.
+ */
+final class SharedChunks {
+    private static final Logger LOG = LoggerFactory.getLogger(SharedChunks.class);
+
+    /** Pauses while another host seals, or the server cannot answer. */
+    private static final long PAUSE_FIRST_MS = 5;
+
+    private static final long PAUSE_MAX_MS = 500;
+
+    /** A chunk whose rounds wait asks the server this often. */
+    private static final long REFRESH_NS = 1_000_000_000L;
+
+    private final ChunkOpener opener;
+    private final OpenChunk.Shared parts;
+    private final InodeId device;
+    private final Supplier<byte[]> newKey;
+    private final Executor workers;
+
+    /** Guarded by itself. A chunk that drops out is joined again, as a host keeps no state. */
+    private final Map<Long, SharedPosition> positions = BoundedMap.lru(ChunkIo.OPEN_MAX);
+
+    private static final class SharedPosition {
+        final long index;
+
+        /** Held while the server is asked, and during a seal. */
+        final ReentrantLock opening = new ReentrantLock();
+
+        volatile @Nullable OpenChunk chunk;
+        volatile long refreshedNs = System.nanoTime() - REFRESH_NS;
+
+        /** An epoch that this host wants to end, or 0. */
+        volatile long ended;
+
+        SharedPosition(long index) {
+            this.index = index;
+        }
+
+        @Nullable OpenChunk usable() {
+            OpenChunk known = chunk;
+            return known == null || known.stale() != 0 ? null : known;
+        }
+    }
+
+    SharedChunks(ChunkOpener opener, InodeId device, Supplier<byte[]> newKey, Executor workers) {
+        OpenChunk.Shared of = opener.shared();
+        this.opener = opener;
+        this.parts =
+                new OpenChunk.Shared(
+                        of.layouts(),
+                        of.nodes(),
+                        of.ticker(),
+                        of.config(),
+                        chunk -> refresh(position(chunk.index())));
+        this.device = device;
+        this.newKey = newKey;
+        this.workers = workers;
+    }
+
+    private SharedPosition position(long index) {
+        synchronized (positions) {
+            return positions.computeIfAbsent(index, SharedPosition::new);
+        }
+    }
+
+    /**
+     * The chunk, OPEN. An absent or frozen chunk is good for the caller's one read.
+     *
+     * @param writes whether to create an absent chunk, and to copy a frozen one
+     * @return null: there is no chunk, and it reads as zeros
+     * @throws FsException EINTR, or the server's refusal
+     */
+    @Nullable OpenChunk open(long index, boolean writes) {
+        SharedPosition position = position(index);
+        for (long pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
+            OpenChunk known = position.usable();
+            if (known != null) {
+                known.touch();
+                return known;
+            }
+            try {
+                WantAnswer answer = openAlone(position, writes);
+                if (answer != null) {
+                    return answer.chunk();
+                }
+                Thread.sleep(pauseMs);
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new FsException(Errno.EINTR, "interrupted while a chunk was opened", e);
+            }
+        }
+    }
+
+    private @Nullable WantAnswer openAlone(SharedPosition position, boolean writes)
+            throws InterruptedException {
+        position.opening.lockInterruptibly();
+        try {
+            OpenChunk known = position.usable();
+            return known == null ? ask(position, writes) : new WantAnswer(known);
+        } finally {
+            position.opening.unlock();
+        }
+    }
+
+    /** Asks for a fresh epoch. Operations go on in the present one until they meet it. */
+    void endEpoch(OpenChunk chunk) {
+        SharedPosition position = position(chunk.index());
+        if (chunk.isFrozen() || chunk.equals(position.chunk)) {
+            position.ended = chunk.epoch();
+        }
+        refresh(position);
+    }
+
+    /** Gets new capabilities or a later epoch, in the background: the server may be away. */
+    private void refresh(SharedPosition position) {
+        long nowNs = System.nanoTime();
+        if (position.chunk == null || nowNs - position.refreshedNs < REFRESH_NS) {
+            return;
+        }
+        position.refreshedNs = nowNs;
+        workers.execute(
+                () -> {
+                    if (!position.opening.tryLock()) {
+                        return;
+                    }
+                    try {
+                        var _ = ask(position, false);
+                    } catch (FsException | InterruptedException e) {
+                        LOG.debug("Chunk {} of {} is not refreshed", position.index, device, e);
+                    } finally {
+                        position.opening.unlock();
+                    }
+                });
+    }
+
+    /** One attempt, under the position's lock. Null: try again. */
+    private @Nullable WantAnswer ask(SharedPosition position, boolean writes)
+            throws InterruptedException {
+        OpenChunk known = position.chunk;
+        long knownEpoch = known == null ? 0 : known.epoch();
+        long ended = Math.max(position.ended, known != null && known.stale() != 0 ? knownEpoch : 0);
+        var want =
+                want(position.index)
+                        .setKnownEpoch(Math.max(knownEpoch, ended))
+                        .setNewEpoch(ended != 0 && ended >= knownEpoch);
+        if (writes) {
+            want.setWrite(true).setWrappedKey(ByteString.copyFrom(newKey.get()));
+        }
+        Layout layout;
+        try {
+            layout = parts.layouts().layouts(List.of(want.build())).get().getFirst();
+        } catch (ExecutionException e) {
+            parts.nodes()
+                    .warn(
+                            "A shared device waits for the metadata server: "
+                                    + Futures.cause(e).getMessage());
+            return null;
+        }
+        if (layout.getErrno() == Errno.EAGAIN.number()) {
+            return null;
+        }
+        if (layout.getErrno() != 0) {
+            throw new FsException(
+                    Errno.of(layout.getErrno()),
+                    "chunk " + position.index + " of the shared device is refused");
+        }
+        layout.getReplicasList().forEach(parts.nodes()::learn);
+        if (known != null && known.epoch() == layout.getEpoch()) {
+            known.renew(layout);
+            return known.stale() == 0 ? new WantAnswer(known) : null;
+        }
+        if (known != null) {
+            known.endEpoch();
+        }
+        return layout.getAbsent() ? WantAnswer.ABSENT : join(position, layout);
+    }
+
+    private LayoutWant.Builder want(long index) {
+        return LayoutWant.newBuilder()
+                .setInode(device.value())
+                .setChunkIndex(index)
+                .setShared(true);
+    }
+
+    private @Nullable WantAnswer join(SharedPosition position, Layout layout)
+            throws InterruptedException {
+        var chunk = new OpenChunk(parts, layout, opener.grant(layout, ChunkGrant.Mode.SHARED));
+        if (!layout.getOpen() && !seal(position, chunk, layout)) {
+            return null;
+        }
+        chunk.open(ChunkSession.joined(chunk.grant(), opener.counters(), null));
+        position.chunk = layout.getWritable() ? chunk : null;
+        if (!layout.getOpen()) {
+            position.ended = 0;
+            var _ = opener.report(chunk);
+        }
+        return new WantAnswer(chunk);
+    }
+
+    private boolean seal(SharedPosition position, OpenChunk chunk, Layout layout)
+            throws InterruptedException {
+        position.ended = chunk.epoch(); // A session seals an epoch once (R3).
+        try {
+            SealOutcome outcome = opener.seal(chunk, layout).get();
+            if (outcome instanceof QuorumLost(var silent)) {
+                warnOfNoMajority(chunk, silent);
+            }
+            return outcome instanceof SealOutcome.Sealed;
+        } catch (ExecutionException e) {
+            throw new FsException(Errno.EIO, "the seal of " + chunk.id() + " has failed", e);
+        }
+    }
+
+    void warnOfNoMajority(OpenChunk chunk, List<NodeId> silent) {
+        parts.nodes()
+                .warn(
+                        "%s waits for a majority; no answer from %s"
+                                .formatted(chunk.id(), parts.nodes().describe(silent)));
+    }
+
+    /** The size of the device at the server, bytes. 0 if the device is not shared any more. */
+    CompletableFuture<Long> size() {
+        // No file has this chunk, so the question changes nothing.
+        return parts.layouts()
+                .layouts(List.of(want(Long.MAX_VALUE).build()))
+                .thenApply(layouts -> layouts.getFirst().getFileSize());
+    }
+}

@@ -1,0 +1,202 @@
+package org.keelfs.client.quorum;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Function;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.register.PayloadSource;
+import org.keelfs.register.QuorumLost;
+import org.keelfs.register.ReadOutcome;
+import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SharedMapRound;
+import org.keelfs.register.SharedReadRound;
+import org.keelfs.register.SharedWriteRound;
+import org.keelfs.register.StampRun;
+import org.keelfs.register.ValueRun;
+import org.keelfs.register.WriteOutcome;
+
+/**
+ * Reads and writes encrypted runs of a shared block device, by the rounds of R8. Thread-safe. Calls
+ * wait until a majority answers, however long that takes, so they belong on virtual threads. They
+ * throw {@link FsException}; an interrupt ends them with EINTR.
+ */
+public final class SharedIo {
+    /**
+     * No host can count the sectors under an epoch's key. So each sector ends the epoch by chance,
+     * this many times earlier than the limit. The limit is then reached once in e^32 epochs.
+     */
+    private static final int EPOCH_MARGIN = 32;
+
+    /** Pause after an attempt that has failed at once. */
+    private static final long AGAIN_MS = 2;
+
+    private final ChunkOpener opener;
+    private final SharedChunks chunks;
+    private final QuorumConfig config;
+
+    /** The receiver of a read. Its methods may run on an event loop. */
+    public interface RunTarget {
+        /** Whether the tags of a value are right. */
+        boolean isAuthentic(OpenChunk chunk, ValueRun value);
+
+        /** Takes the answer. Sectors that no value names are zeros. */
+        void accept(OpenChunk chunk, ValueRun value);
+    }
+
+    SharedIo(ChunkOpener opener, SharedChunks chunks) {
+        this.opener = opener;
+        this.chunks = chunks;
+        this.config = opener.shared().config();
+    }
+
+    /** The size of the device at the server, bytes. 0 if the device is not shared any more. */
+    public CompletableFuture<Long> size() {
+        return chunks.size();
+    }
+
+    /**
+     * Opens a chunk ahead of its use, so that it needs the metadata server no more. A frozen chunk
+     * is not copied for this.
+     *
+     * @param creates whether an absent chunk is created
+     */
+    public void prepare(long index, boolean creates) {
+        if (chunks.open(index, false) == null && creates) {
+            var _ = chunks.open(index, true);
+        }
+    }
+
+    /** Reads a run of a chunk. EIO if all replicas that have a sector are damaged. */
+    public void read(long index, SectorRun run, RunTarget target) {
+        for (OpenChunk chunk; (chunk = chunks.open(index, false)) != null; ) {
+            if (tryRead(chunk, run, target)) {
+                return;
+            }
+        }
+    }
+
+    private boolean tryRead(OpenChunk chunk, SectorRun run, RunTarget target) {
+        List<NodeId> order =
+                chunk.nodes()
+                        .order(chunk.grant().set().nodes(), ThreadLocalRandom.current().nextInt());
+        var round =
+                new SharedReadRound(
+                        chunk.session(),
+                        run,
+                        order,
+                        value -> target.isAuthentic(chunk, value),
+                        times());
+        var driver = new RoundDriver<>(chunk, round);
+        try {
+            switch (opener.rounds().timed(RoundStatistics.Kind.READ, driver.start()).join()) {
+                case ReadOutcome.Answered answered -> {
+                    answered.values().forEach(value -> target.accept(chunk, value));
+                    return true;
+                }
+                case ReadOutcome.NoSource(var damaged) ->
+                        throw new FsException(
+                                Errno.EIO,
+                                "%s %s is damaged at %s"
+                                        .formatted(
+                                                chunk.id(), run, chunk.nodes().describe(damaged)));
+                case ReadOutcome other -> beforeRetry(chunk, other);
+            }
+            return false;
+        } finally {
+            driver.release();
+        }
+    }
+
+    /** The runs of a range that may hold data, ascending. */
+    public List<StampRun> data(long index, SectorRun range) {
+        for (OpenChunk chunk; (chunk = chunks.open(index, false)) != null; ) {
+            var round = new SharedMapRound(chunk.session(), range, times());
+            ReadOutcome outcome = new RoundDriver<>(chunk, round).start().join();
+            if (outcome instanceof ReadOutcome.Written(var stamps)) {
+                return stamps;
+            }
+            beforeRetry(chunk, outcome);
+        }
+        return List.of();
+    }
+
+    /** Makes a run of a chunk a hole. */
+    public void trim(long index, SectorRun run) {
+        if (chunks.open(index, false) != null) {
+            write(index, run, _ -> _ -> null);
+        }
+    }
+
+    /**
+     * Stores a run at a majority, durably. ENOSPC if no majority has room.
+     *
+     * @param sectors encrypts for a chunk, once. The bytes must live until this call returns
+     */
+    public void write(long index, SectorRun run, Function<OpenChunk, PayloadSource> sectors) {
+        ValueRun sent = null;
+        long keyId = 0;
+        while (true) {
+            OpenChunk chunk = Objects.requireNonNull(chunks.open(index, true));
+            if (sent != null && keyId != chunk.keyId()) {
+                throw new FsException(Errno.EIO, "the chunk was replaced during a write");
+            }
+            var round =
+                    sent == null
+                            ? new SharedWriteRound(
+                                    chunk.session(), run, sectors.apply(chunk), times())
+                            : SharedWriteRound.repeating(chunk.session(), sent, times());
+            // An interrupt must wait for the round, which uses the caller's bytes.
+            WriteOutcome outcome =
+                    opener.rounds()
+                            .timed(
+                                    RoundStatistics.Kind.WRITE,
+                                    new RoundDriver<>(chunk, round).start())
+                            .join();
+            if (outcome instanceof WriteOutcome.Stored) {
+                limitKey(chunk, run);
+                return;
+            }
+            if (outcome instanceof WriteOutcome.NoSpace(var full)) {
+                throw new FsException(
+                        Errno.ENOSPC,
+                        "no room for " + chunk.id() + " at " + chunk.nodes().describe(full));
+            }
+            sent = round.sent();
+            keyId = chunk.keyId();
+            beforeRetry(chunk, outcome);
+        }
+    }
+
+    private void limitKey(OpenChunk chunk, SectorRun run) {
+        long mean = Math.max(1, config.epochSectorsMax() / EPOCH_MARGIN);
+        if (ThreadLocalRandom.current().nextLong(mean) < run.count()) {
+            chunks.endEpoch(chunk);
+        }
+    }
+
+    /** Rounds are short, so that a call learns of a later epoch, and of an interrupt. */
+    private RoundTimes times() {
+        return opener.times(config.hedgeMs(), config.attemptMs());
+    }
+
+    private void beforeRetry(OpenChunk chunk, Object outcome) {
+        if (outcome instanceof QuorumLost(var silent)) {
+            chunks.warnOfNoMajority(chunk, silent);
+            // Silence is no reason for a fresh epoch: this host may be the one that is cut off.
+            if (chunk.hasReplicaBehind()) {
+                chunks.endEpoch(chunk);
+            }
+        }
+        try {
+            Thread.sleep(AGAIN_MS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new FsException(Errno.EINTR, "interrupted while waiting for a majority", e);
+        }
+    }
+}
