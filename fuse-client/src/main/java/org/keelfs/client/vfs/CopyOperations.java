@@ -101,7 +101,8 @@ final class CopyOperations {
      * steps, so no chunk of a shared device gets a writer before all are frozen.
      */
     void cloneFile(Call call, InodeId source, InodeId target) {
-        try (LeaseUse _ = reading(call, source);
+
+        try (LeaseUse _ = writing(call, source);
                 LeaseUse _ = writing(call, target)) {
             long size = reader.underLease(call, source).size();
             for (Frozen part : freeze(source, size)) {
@@ -150,7 +151,7 @@ final class CopyOperations {
      * See {@link SetSharedCommand}. The lease keeps new SHARED epochs away until the flag is gone.
      */
     void setShared(Call call, InodeId inode, boolean shared) {
-        try (LeaseUse _ = reading(call, inode)) {
+        try (LeaseUse _ = writing(call, inode)) {
             Attributes now = reader.underLease(call, inode);
             long sectors =
                     shared
@@ -197,9 +198,8 @@ final class CopyOperations {
         // Take the leases, and later the locks, in the order of the inode numbers. Otherwise two
         // copies between the same files could wait for each other.
         boolean sourceFirst = range.source.value() < range.target.value();
-        try (LeaseUse _ = sourceFirst ? reading(call, range.source) : writing(call, range.target);
-                LeaseUse _ =
-                        sourceFirst ? writing(call, range.target) : reading(call, range.source)) {
+        try (LeaseUse _ = writing(call, sourceFirst ? range.source : range.target);
+                LeaseUse _ = writing(call, sourceFirst ? range.target : range.source)) {
             for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
                 data.flush(range.source);
                 data.flush(range.target);
@@ -218,10 +218,10 @@ final class CopyOperations {
         }
     }
 
-    private LeaseUse reading(Call call, InodeId inode) {
-        return reader.use(call, inode, LeaseMode.READ, false);
-    }
-
+    /**
+     * The source needs WRITE too. Under READ the command would wait behind the requests of other
+     * mounts, which wait for this very lease.
+     */
     private LeaseUse writing(Call call, InodeId inode) {
         return reader.use(call, inode, LeaseMode.WRITE, false);
     }

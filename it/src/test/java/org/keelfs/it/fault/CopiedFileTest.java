@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -111,6 +112,20 @@ final class CopiedFileTest {
 
         String _ = shell("rm $A/big $A/copy $A/third");
         Cluster.await(DROPPED, "all chunks are dropped", () -> chunks().equals("0+0"));
+    }
+
+    /** The clone must not wait behind a request that waits for the lease of the clone's mount. */
+    @Test
+    void aFileIsCopiedWhileAnotherMountWritesIt() {
+        String _ =
+                shell(
+                        """
+    head -c 20000000 /dev/urandom > $A/busy; sync $A/busy; cd $L
+    (until [ -e stop ]; do printf x | dd of=$B/busy conv=notrunc status=none; done) &
+    trap 'touch stop; wait; rm -f stop $A/busy $A/busy-copy' EXIT
+    for i in $(seq 10); do cp $A/busy $A/busy-copy; cmp -i 1 $A/busy $A/busy-copy; done
+    """);
+        assertFalse(cluster.log("metadata1").contains("is evicted"), "a mount was evicted");
     }
 
     @Test
