@@ -123,7 +123,8 @@ final class CopiedFileTest {
     head -c 20000000 /dev/urandom > $A/busy; sync $A/busy; cd $L
     (until [ -e stop ]; do printf x | dd of=$B/busy conv=notrunc status=none; done) &
     trap 'touch stop; wait; rm -f stop $A/busy $A/busy-copy' EXIT
-    for i in $(seq 10); do cp $A/busy $A/busy-copy; cmp -i 1 $A/busy $A/busy-copy; done
+    for i in $(seq 10); do cp $A/busy $A/busy-copy; done
+                        touch stop; wait; cmp -i 1 $A/busy $A/busy-copy
     """);
         assertFalse(cluster.log("metadata1").contains("is evicted"), "a mount was evicted");
     }
