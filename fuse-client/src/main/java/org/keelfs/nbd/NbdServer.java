@@ -35,7 +35,6 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 
@@ -213,19 +212,9 @@ public final class NbdServer implements AutoCloseable {
     }
 
     private void endConnections(Consumer<NbdConnection> how) {
-        Supplier<CompletableFuture<Void>> endAll =
-                () -> {
-                    List<NbdConnection> all = List.copyOf(connections);
-                    all.forEach(how);
-                    return CompletableFuture.allOf(
-                            all.stream()
-                                    .map(NbdConnection::ended)
-                                    .toArray(CompletableFuture<?>[]::new));
-                };
-        var _ =
-                CompletableFuture.supplyAsync(endAll, loop)
-                        .thenCompose(all -> all.thenApply(_ -> true))
-                        .completeOnTimeout(false, CLOSE_SECONDS, TimeUnit.SECONDS)
-                        .join();
+        List<NbdConnection> all = CompletableFuture.supplyAsync(() -> List.copyOf(connections), loop).join();
+        loop.execute(() -> all.forEach(how));
+        var ends = all.stream().map(NbdConnection::ended).toArray(CompletableFuture<?>[]::new);
+        var _ = CompletableFuture.allOf(ends).thenApply(_ -> true).completeOnTimeout(false, CLOSE_SECONDS, TimeUnit.SECONDS).join();
     }
 }

@@ -38,6 +38,9 @@ import picocli.CommandLine.Parameters;
             BlockCommand.SnapshotDevice.class,
             BlockCommand.SetDevice.class,
             BlockCommand.RemoveDevice.class,
+            BlockServe.class,
+            BlockAttach.class,
+            BlockDetach.class,
             BlockCommand.ReadSector.class,
             BlockCommand.WriteSector.class
         })
