@@ -212,9 +212,14 @@ public final class NbdServer implements AutoCloseable {
     }
 
     private void endConnections(Consumer<NbdConnection> how) {
-        List<NbdConnection> all = CompletableFuture.supplyAsync(() -> List.copyOf(connections), loop).join();
+        List<NbdConnection> all =
+                CompletableFuture.supplyAsync(() -> List.copyOf(connections), loop).join();
         loop.execute(() -> all.forEach(how));
         var ends = all.stream().map(NbdConnection::ended).toArray(CompletableFuture<?>[]::new);
-        var _ = CompletableFuture.allOf(ends).thenApply(_ -> true).completeOnTimeout(false, CLOSE_SECONDS, TimeUnit.SECONDS).join();
+        var _ =
+                CompletableFuture.allOf(ends)
+                        .thenApply(_ -> true)
+                        .completeOnTimeout(false, CLOSE_SECONDS, TimeUnit.SECONDS)
+                        .join();
     }
 }

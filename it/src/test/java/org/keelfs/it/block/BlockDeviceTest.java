@@ -11,6 +11,7 @@ import static org.keelfs.it.block.BlockHost.write;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -20,13 +21,17 @@ import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.ExitCode;
@@ -37,6 +42,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 
 /** Block devices of two hosts, beside a mount. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -237,6 +243,64 @@ final class BlockDeviceTest {
         } finally {
             cluster.up();
         }
+    }
+
+    /** The busy sectors keep the replicas from ever looking the same twice. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void aNodeGetsTheWriteThatItMissedWhileTheDeviceStaysBusy() throws Exception {
+        a.devices().create("repaired", CHUNK, true);
+        var stops = new AtomicBoolean();
+        try (Attachment held = a.devices().attach("repaired", false)) {
+            var writers = new ArrayList<Future<?>>();
+            for (int i = 1; i <= 8; i++) {
+                long sector = i;
+                writers.add(
+                        threads.submit(
+                                () -> {
+                                    while (!stops.get()) {
+                                        write(held.device(), sector, 1);
+                                    }
+                                }));
+            }
+            cluster.kill9("node1");
+            write(held.device(), 0, 1);
+            cluster.up();
+            Cluster.await(
+                    SHELL, "the repair", () -> cluster.admin("heal", "status").exitCode() == 0);
+            stops.set(true);
+            for (Future<?> writer : writers) {
+                writer.get();
+            }
+        } finally {
+            stops.set(true);
+        }
+        cluster.admin("fsck").orThrow();
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @Tag(Tags.WORKLOADS)
+    void aGibibyteTakesAtMostATenthMoreOnEachNode(boolean shared) {
+        List<Path> stores = Stream.of("node1", "node2", "node3").map(cluster::data).toList();
+        List<Long> before = stores.stream().map(this::diskBytes).toList();
+        long size = 1 << 30;
+        var piece = ByteBuffer.allocate(64 << 10);
+        a.devices().create("full-" + shared, size, shared);
+        try (Attachment held = a.devices().attach("full-" + shared, false)) {
+            for (long at = 0; at < size; at += piece.capacity()) {
+                held.device().write(at, piece.clear());
+            }
+        }
+        for (int i = 0; i < stores.size(); i++) {
+            long taken = diskBytes(stores.get(i)) - before.get(i);
+            assertTrue(taken > size * 0.9 && taken <= size * 1.1, taken + " bytes");
+        }
+    }
+
+    private long diskBytes(Path store) {
+        return Long.parseLong(
+                cluster.shell("du -sB1 '" + store + "' | cut -f 1", SHELL).orThrow().strip());
     }
 
     @Test
