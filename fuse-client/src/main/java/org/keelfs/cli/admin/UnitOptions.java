@@ -25,7 +25,6 @@ public final class UnitOptions {
         }
     }
 
-    /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
     /** The size of a block device, bytes. */
     public static final class DeviceSize implements ITypeConverter<Long> {
         @Override
@@ -34,6 +33,7 @@ public final class UnitOptions {
         }
     }
 
+    /** The bound keeps the server's sums and conversions to nanoseconds from overflowing. */
     private static long parse(Quantity quantity, String text, String max) {
         try {
             long value = quantity.parse(text);
