@@ -253,15 +253,10 @@ public final class ClientStack implements AutoCloseable {
                 blocking);
     }
 
-    /** {@link #open(MountConfig, String, Activity, KernelCache)} without an adapter. */
-    public static ClientStack open(MountConfig config) {
-        return open(config, "(command)");
-    }
-
     /**
-     * The same for a client that people should recognize in {@code keelfs status}.
+     * {@link #open(MountConfig, String, Activity, KernelCache)} without an adapter.
      *
-     * @param purpose stands in the place of the mounted directory
+     * @param purpose stands in the place of the mounted directory in {@code keelfs status}
      */
     public static ClientStack open(MountConfig config, String purpose) {
         return open(config, purpose, new Activity(List::of), KernelCache.NONE);

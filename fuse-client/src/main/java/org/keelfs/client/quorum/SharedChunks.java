@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -113,7 +114,7 @@ final class SharedChunks {
                 if (answer != null) {
                     return answer.chunk();
                 }
-                Thread.sleep(pauseMs);
+                TimeUnit.MILLISECONDS.sleep(pauseMs);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new FsException(Errno.EINTR, "interrupted while a chunk was opened", e);

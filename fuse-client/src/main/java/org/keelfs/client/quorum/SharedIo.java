@@ -4,6 +4,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -193,7 +194,7 @@ public final class SharedIo {
             }
         }
         try {
-            Thread.sleep(AGAIN_MS);
+            TimeUnit.MILLISECONDS.sleep(AGAIN_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new FsException(Errno.EINTR, "interrupted while waiting for a majority", e);

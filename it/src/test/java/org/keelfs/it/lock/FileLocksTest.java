@@ -232,7 +232,7 @@ final class FileLocksTest {
         var call = new Call(new Caller(0, 0, new int[0]), 0, 0, true);
         long name = 7;
         String theirs = flock ? "flock 0 ex nb" : "ofd 0 ex 0 0";
-        try (ClientStack third = ClientStack.open(config)) {
+        try (ClientStack third = ClientStack.open(config, "a test")) {
             Vfs fs = third.fileSystem();
             long first = fs.open(call, inode, 2).handle();
             fs.setLock(call, inode, first, name, wholeFile(flock, Type.EXCLUSIVE), false);

@@ -40,7 +40,7 @@ final class ReplicaCheck {
     private final Executor executor;
     private final ReplicaQuery query;
     private final TableCheck.Steps steps;
-    private boolean suspectsShared;
+    private boolean suspectsMiss;
 
     /** Receives the verdicts on bad chunks. */
     interface VerdictSink {
@@ -54,13 +54,10 @@ final class ReplicaCheck {
         this.steps = steps;
     }
 
-    /**
-     * A check for replicas that have probably missed writes. No host repairs a shared device, and
-     * under load none of its replicas looks the same twice. So each difference there counts.
-     */
+    /** A check for replicas that have probably missed writes. */
     ReplicaCheck suspicious() {
         var check = new ReplicaCheck(log, executor, query, steps);
-        check.suspectsShared = true;
+        check.suspectsMiss = true;
         return check;
     }
 
@@ -112,10 +109,7 @@ final class ReplicaCheck {
             before = lookAt(before.stream().map(v -> v.row().id()).toList());
             bad =
                     before.stream()
-                            .filter(
-                                    v ->
-                                            (suspectsShared && v.row().isShared())
-                                                    || v.confirms(earlier.get(v.row().id())))
+                            .filter(v -> v.confirms(earlier.get(v.row().id()), suspectsMiss))
                             .toList();
         }
         return bad;

@@ -187,14 +187,16 @@ final class VerdictTest {
     @Test
     void aReplicaIsBadOnlyIfItLooksTheSameAgain() {
         Verdict before = bad(Kind.UNDER_REPLICATED, has(9, 4), has(9, 4), has(8, 3));
-        assertTrue(bad(Kind.UNDER_REPLICATED, has(9, 5), has(9, 5), has(8, 3)).confirms(before));
-        assertFalse(bad(Kind.DIVERGING, has(9, 5), has(9, 5), has(9, 4)).confirms(before));
+        assertTrue(
+                bad(Kind.UNDER_REPLICATED, has(9, 5), has(9, 5), has(8, 3))
+                        .confirms(before, false));
+        assertFalse(bad(Kind.DIVERGING, has(9, 5), has(9, 5), has(9, 4)).confirms(before, false));
     }
 
     @Test
     void aReplicaThatChangesAloneIsBad() {
         Verdict before = bad(Kind.DIVERGING, has(9, 4), has(9, 4), has(9, 7));
-        assertTrue(bad(Kind.DIVERGING, has(9, 4), has(9, 4), has(9, 8)).confirms(before));
+        assertTrue(bad(Kind.DIVERGING, has(9, 4), has(9, 4), has(9, 8)).confirms(before, false));
     }
 
     @Test
@@ -246,5 +248,18 @@ final class VerdictTest {
         assertFalse(FROM_ONE.isPossible(bad(Kind.LOST, removed, removed, removed)));
         assertFalse(FROM_ONE.isPossible(bad(Kind.LOST, removed, empty, removed)));
         assertFalse(FROM_ONE.isPossible(bad(Kind.UNUSABLE, is(State.SILENT), empty, removed)));
+    }
+
+    @Test
+    void aBusySharedChunkIsRepairedOnlyAfterAMissedWrite() {
+        for (long writer : new long[] {ChunkRow.SHARED, 3}) {
+            Verdict first =
+                    look(row -> row.withLastWriter(writer), has(9, 1), has(9, 2), has(9, 3));
+            Verdict second =
+                    look(row -> row.withLastWriter(writer), has(9, 4), has(9, 5), has(9, 6));
+            assertNotNull(second);
+            assertFalse(second.confirms(first, false));
+            assertEquals(writer == ChunkRow.SHARED, second.confirms(first, true));
+        }
     }
 }
