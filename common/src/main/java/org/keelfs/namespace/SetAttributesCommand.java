@@ -91,6 +91,10 @@ public record SetAttributesCommand(
                     (changed & privileged) == 0 || caller.has(LinuxCapability.LINUX_IMMUTABLE),
                     Errno.EPERM,
                     "the flags immutable and append-only need CAP_LINUX_IMMUTABLE");
+            require(
+                    (flags & privileged) == 0 || !row.attributes().isSharedDevice(),
+                    Errno.EPERM,
+                    "the hosts of a shared device would go on writing");
         }
         return row;
     }

@@ -111,7 +111,12 @@ public class OpenChunk {
 
     private long renewAt(Layout fresh) {
         long leftMs = fresh.getExpiresMs() - shared.layouts().serverTimeMs();
-        return fresh.getExpiresMs() - Math.clamp(leftMs / 4, 0, RENEW_MARGIN_MAX_MS);
+        // A shared device keeps hours in reserve, for an outage of the metadata server.
+        long marginMs =
+                grant.mode() == ChunkGrant.Mode.SHARED
+                        ? leftMs / 2
+                        : Math.clamp(leftMs / 4, 0, RENEW_MARGIN_MAX_MS);
+        return fresh.getExpiresMs() - marginMs;
     }
 
     /** The chunk is OPEN. */

@@ -62,7 +62,11 @@ final class BlockDeviceTest {
 
     @BeforeAll
     void start() {
-        cluster = Cluster.builder().setting("heartbeat-ms", "500").start(directory.resolve("run"));
+        cluster =
+                Cluster.builder()
+                        .setting("heartbeat-ms", "500")
+                        .setting("capability-ms", "4000")
+                        .start(directory.resolve("run"));
         a = new BlockHost(cluster, "host-a");
         b = new BlockHost(cluster, "host-b");
     }
@@ -120,7 +124,13 @@ final class BlockDeviceTest {
                 assertEquals(value, inMount("seen", 1));
             }
             cluster.shell("chattr +d block-devices/seen", SHELL).orThrow();
-            for (String change : List.of("echo x >>", "truncate -s 4096", "fallocate -p -l 4096")) {
+            for (String change :
+                    List.of(
+                            "echo x >>",
+                            "truncate -s 4096",
+                            "fallocate -p -l 4096",
+                            "chattr +i",
+                            "chattr +a")) {
                 Shell.Result tried = cluster.shell(change + " block-devices/seen", SHELL);
                 assertTrue(tried.errors().contains("Operation not permitted"), tried.toString());
             }
@@ -227,7 +237,12 @@ final class BlockDeviceTest {
                 Attachment other = b.devices().attach("lasts", false)) {
             cluster.kill9("metadata1");
             cluster.kill9("node1");
-            write(one.device(), CHUNK_SECTORS, 1);
+            // For longer than the capabilities of files last.
+            long untilNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(5);
+            do {
+                threads.submit(() -> write(one.device(), CHUNK_SECTORS, 1))
+                        .get(30, TimeUnit.SECONDS);
+            } while (System.nanoTime() - untilNs < 0);
             assertEquals(1, read(other.device(), CHUNK_SECTORS));
 
             cluster.kill9("node2");

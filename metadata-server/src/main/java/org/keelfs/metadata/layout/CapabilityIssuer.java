@@ -38,8 +38,9 @@ public final class CapabilityIssuer {
         return keys.keysFor(node, serverTimeMs);
     }
 
-    public long lifeMs() {
-        return lifeMs;
+    /** Lifetime of the capabilities of a chunk. A shared device must outlast a dead server. */
+    public long lifeMs(ChunkRow row) {
+        return row.isShared() ? CapabilityKeys.PERIOD_MS : lifeMs;
     }
 
     /**
@@ -65,7 +66,7 @@ public final class CapabilityIssuer {
                         .setCreatedEpoch(row.epoch() == row.createdEpoch() ? row.epoch() : 0)
                         .setEpoch(row.epoch())
                         .setRights(rights)
-                        .setExpiresMs(serverTimeMs() + lifeMs);
+                        .setExpiresMs(serverTimeMs() + lifeMs(row));
         row.replicas().nodes().forEach(node -> capability.addMembers(node.value()));
         if (hint != null) {
             capability.setHint(encode(hint));

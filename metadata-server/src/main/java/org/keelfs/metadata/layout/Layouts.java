@@ -314,7 +314,7 @@ public final class Layouts {
                         .setCreatedEpoch(row.createdEpoch())
                         .setWrappedKey(ByteString.copyFrom(row.wrappedKey()))
                         .setKeyId(row.keyId())
-                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs())
+                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row))
                         .setWritable(writable)
                         .setCopy(row.origin() != null)
                         .setFrozen(row.isFrozen() || want.getFreeze());
