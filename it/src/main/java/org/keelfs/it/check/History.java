@@ -12,8 +12,12 @@ import org.keelfs.it.history.RegisterModel;
 /** The calls of all clients with their answers. Logical times never tie. Confined to one thread. */
 public final class History {
     private final TreeMap<Integer, List<SectorAccess>> bySector = new TreeMap<>();
-    private final TreeMap<Long, Long> openedAt = new TreeMap<>();
+    private final TreeMap<Integer, TreeMap<Long, Long>> openedAt = new TreeMap<>();
+    private final List<Cut> snapshots = new ArrayList<>();
     private long clock;
+
+    /** A snapshot, with the value of each sector from 0 on. */
+    private record Cut(long begunAt, long endedAt, List<Long> values) {}
 
     /** A client begins a write of this value (0: trim or truncation). */
     public SectorAccess invokeWrite(int client, int sector, long value) {
@@ -62,9 +66,23 @@ public final class History {
         }
     }
 
-    /** The chunk is OPEN in this epoch for the first time. */
-    public void opened(long epoch) {
-        openedAt.putIfAbsent(epoch, ++clock);
+    /** The chunk of this sector is OPEN in this epoch for the first time. */
+    public void opened(int sector, long epoch) {
+        openings(sector).putIfAbsent(epoch, ++clock);
+    }
+
+    private TreeMap<Long, Long> openings(int sector) {
+        return openedAt.computeIfAbsent(sector, _ -> new TreeMap<>());
+    }
+
+    /** The logical time. */
+    public long now() {
+        return ++clock;
+    }
+
+    /** A snapshot is complete, with these values of the sectors from 0 on. */
+    public void snapshot(long begunAt, List<Long> values) {
+        snapshots.add(new Cut(begunAt, ++clock, List.copyOf(values)));
     }
 
     /**
@@ -73,12 +91,48 @@ public final class History {
      */
     public @Nullable String check() {
         for (var entry : bySector.entrySet()) {
-            var calls = relevant(entry.getValue()).stream().map(this::call).toList();
-            if (ObjectChecker.check(new RegisterModel(0L), calls, 1) != null) {
-                return picture(entry.getKey());
+            if (!isLinearizable(entry.getValue())) {
+                return "sector "
+                        + entry.getKey()
+                        + " is not linearizable:\n"
+                        + picture(entry.getKey());
+            }
+        }
+        for (Cut snapshot : snapshots) {
+            if (!isOneCut(snapshot)) {
+                var sectors = bySector.keySet().stream().map(this::picture).toList();
+                return snapshot + " is no cut of the history:\n" + String.join("\n", sectors);
             }
         }
         return null;
+    }
+
+    private boolean isLinearizable(List<SectorAccess> ofSector) {
+        var calls = relevant(ofSector).stream().map(this::call).toList();
+        return ObjectChecker.check(new RegisterModel(0L), calls, 1) == null;
+    }
+
+    /** Whether reads of all sectors at one moment of the snapshot could have got its values. */
+    private boolean isOneCut(Cut snapshot) {
+        for (long at = snapshot.endedAt; at >= snapshot.begunAt; at--) {
+            int sector = 0;
+            while (sector < snapshot.values.size() && couldRead(sector, snapshot, at)) {
+                sector++;
+            }
+            if (sector == snapshot.values.size()) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private boolean couldRead(int sector, Cut snapshot, long at) {
+        var read = new SectorAccess(-1, sector, false, snapshot.values.get(sector), at);
+        read.status = SectorAccess.Status.DONE;
+        read.endedAt = at;
+        var all = new ArrayList<>(bySector.getOrDefault(sector, List.of()));
+        all.add(read);
+        return isLinearizable(all);
     }
 
     /**
@@ -119,15 +173,15 @@ public final class History {
     }
 
     private long latestEffect(SectorAccess operation) {
-        var next = openedAt.higherEntry(operation.epoch);
+        var next = openings(operation.sector).higherEntry(operation.epoch);
         return next == null ? RecordedCall.NEVER : Math.max(next.getValue(), operation.invokedAt);
     }
 
     private String picture(int sector) {
-        var text = new StringBuilder("sector " + sector + " is not linearizable:\n");
+        var text = new StringBuilder();
         bySector.getOrDefault(sector, List.of())
                 .forEach(o -> text.append("  ").append(o).append('\n'));
-        return text.append("  opened (epoch=time): ").append(openedAt).toString();
+        return text.append("  opened (epoch=time): ").append(openings(sector)).toString();
     }
 
     /** Number of operations that were answered. */

@@ -40,6 +40,9 @@ final class Fault {
         if (scheduler.chance(options.clientCrashPercent)) {
             pick(cluster.clients()).crash();
         }
+        if (options.shared && scheduler.chance(options.clientCrashPercent)) {
+            evictHost();
+        }
         if (scheduler.chance(options.setChangePercent) && !oldCopy) {
             cluster.metadata.wantChange();
         }
@@ -52,6 +55,14 @@ final class Fault {
         if (scheduler.chance(options.metadataRestartPercent)) {
             cluster.trace("metadata restarts");
             cluster.metadata.restart();
+        }
+    }
+
+    /** A host has no lease, so no recall ever ends its session. */
+    private void evictHost() {
+        var client = pick(cluster.clients());
+        if (client.isHost()) {
+            cluster.metadata.leases().evict(client.session());
         }
     }
 

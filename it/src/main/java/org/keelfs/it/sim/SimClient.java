@@ -18,7 +18,9 @@ import org.keelfs.register.Round;
 
 /**
  * A mount: leases, the chunk's session, and a workload of operations, with the real state machines
- * for all that is said to nodes. Its operations are in {@link SimIo}.
+ * for all that is said to nodes. Its operations are in {@link SimIo}. On a shared device the client
+ * is a host ({@link SimSharedChunk}), or a mount that reads and takes snapshots ({@link
+ * SimDeviceMount}).
  */
 final class SimClient {
     static final int FIRST_ENDPOINT = 1000;
@@ -32,6 +34,11 @@ final class SimClient {
     private final SimOpener opener;
     private final ArrayDeque<SimOperation> pending = new ArrayDeque<>();
     private final List<SimOperation> running = new ArrayList<>();
+
+    /** One for each chunk; empty for a mount. */
+    private final List<SimSharedChunk> hosted = new ArrayList<>();
+
+    private @Nullable SimDeviceMount deviceMount;
     private CounterSource counters;
     private SessionId session;
     private int incarnation;
@@ -46,6 +53,8 @@ final class SimClient {
     private boolean leaving;
     private boolean returning;
     private boolean drainDue;
+
+    private record Granted(LeaseState lease, long version) {}
 
     SimClient(int index, SimCluster cluster) {
         this.index = index;
@@ -89,7 +98,16 @@ final class SimClient {
         return left == 0 && running.isEmpty() && pending.isEmpty() && threads == 0;
     }
 
+    boolean isHost() {
+        return cluster.options.shared && !(cluster.options.mounted && index == 0);
+    }
+
     void start() {
+        hosted.clear();
+        for (int chunk = 0; isHost() && chunk < cluster.options.chunks; chunk++) {
+            hosted.add(new SimSharedChunk(this, chunk));
+        }
+        deviceMount = cluster.options.shared && !isHost() ? new SimDeviceMount(this) : null;
         for (int i = 0; i < cluster.options.threadsPerClient; i++) {
             threads++;
             think();
@@ -177,19 +195,30 @@ final class SimClient {
 
     /** Asks the metadata server. Question and answer are repeated until they arrive. */
     <A> void ask(Consumer<Consumer<A>> question, Consumer<A> answer) {
-        var gate = gate();
         var asked = session;
-        Consumer<A> ifStillOurs =
+        askInAnySession(
+                question,
                 a -> {
                     if (asked.equals(session)) {
                         answer.accept(a);
                     }
-                };
+                });
+    }
+
+    /** The answer counts even if the client has another session by then. */
+    <A> void askInAnySession(Consumer<Consumer<A>> question, Consumer<A> answer) {
+        var gate = gate();
         cluster.network.<A>ask(
                 endpoint(),
                 SimMetadata.ENDPOINT,
                 question,
-                a -> gate.accept(() -> ifStillOurs.accept(a)));
+                a -> gate.accept(() -> answer.accept(a)));
+    }
+
+    /** One round of a host, with the capability of this layout. */
+    <O> void run(SimLayout layout, Round<O> round, Consumer<O> done) {
+        var membership = layout.membership(null, true);
+        new RoundRunner<>(cluster, endpoint(), gate(), _ -> membership, round, done).start();
     }
 
     /** One round with the nodes. */
@@ -255,8 +284,9 @@ final class SimClient {
             return;
         }
         left--;
-        var operation = Workload.next(cluster);
-        for (int sector = operation.run.first(); sector < operation.run.end(); sector++) {
+        var operation = Workload.next(cluster, isHost());
+        int first = operation.chunk * cluster.options.sectors + operation.run.first();
+        for (int sector = first; sector < first + operation.run.count(); sector++) {
             switch (operation.kind) {
                 case READ -> operation.entries.add(cluster.history.invokeRead(index, sector));
                 case WRITE, TRIM, TRUNCATE ->
@@ -266,7 +296,12 @@ final class SimClient {
             }
         }
         cluster.trace("client %d begins %s", index, operation);
-        attempt(operation);
+        if (isHost()) {
+            running.add(operation);
+            hosted.get(operation.chunk).begin(operation);
+        } else {
+            attempt(operation);
+        }
     }
 
     /** Gets the lease and the chunk that the operation needs, then runs it. */
@@ -287,13 +322,22 @@ final class SimClient {
         } else if (mode == Mode.READ && needed(operation) == Mode.WRITE) {
             pending.add(operation);
             leave();
-        } else if (opener.isNeeded(operation)) {
+        } else if (deviceMount == null || !deviceMount.answersFromCache(operation)) {
+            attemptUnderLease(operation);
+        }
+    }
+
+    private void attemptUnderLease(SimOperation operation) {
+        if (opener.isNeeded(operation)) {
             pending.add(operation);
             opener.open();
         } else if (operation.kind == SimOperation.Kind.READ
                 && cluster.options.chunksEnd()
                 && !leaseIsValid()) {
             again(operation); // Another session may have the file in another chunk.
+        } else if (deviceMount != null && operation.kind == SimOperation.Kind.CLONE) {
+            running.add(operation);
+            deviceMount.snapshot(operation);
         } else {
             running.add(operation);
             io.begin(operation, opener.isAbsent());
@@ -301,9 +345,6 @@ final class SimClient {
     }
 
     private Mode needed(SimOperation operation) {
-        if (cluster.options.shared) {
-            return Mode.SHARED;
-        }
         return operation.kind == SimOperation.Kind.READ ? Mode.READ : Mode.WRITE;
     }
 
@@ -346,6 +387,9 @@ final class SimClient {
         for (int i = 0; i < values.size(); i++) {
             cluster.history.done(read.entries.get(i), values.get(i));
         }
+        if (deviceMount != null) {
+            deviceMount.onRead(read, values);
+        }
         end(read);
     }
 
@@ -382,9 +426,19 @@ final class SimClient {
         acquiring = true;
         var asked = session;
         var lease = wanted == Mode.WRITE ? LeaseMode.WRITE : LeaseMode.READ;
-        this.<LeaseState>ask(
-                reply -> cluster.metadata.leases().acquire(asked, lease, reply),
-                granted -> {
+        var metadata = cluster.metadata;
+        this.<Granted>ask(
+                reply ->
+                        metadata.leases()
+                                .acquire(
+                                        asked,
+                                        lease,
+                                        got ->
+                                                reply.accept(
+                                                        new Granted(
+                                                                got, metadata.device().version()))),
+                answer -> {
+                    var granted = answer.lease;
                     acquiring = false;
                     if (granted.mode() == LeaseMode.NONE) {
                         newSession();
@@ -393,6 +447,9 @@ final class SimClient {
                         mode = wanted;
                         grant = granted.generation();
                         opener.onEpoch(granted.since());
+                        if (deviceMount != null) {
+                            deviceMount.onGranted(answer.version);
+                        }
                         serve();
                     }
                 });
@@ -414,7 +471,7 @@ final class SimClient {
     }
 
     /** Accepts no new user of the lease, and returns the lease after its last user. */
-    private void leave() {
+    void leave() {
         if (mode != null && !leaving) {
             leaving = true;
             maybeReturn();

@@ -51,6 +51,7 @@ public final class SimCluster {
     final SimMetadata metadata;
     final SimHealing healing;
     final History history = new History();
+    final DeviceCounts counts = new DeviceCounts();
     private final TreeMap<NodeId, SimNode> nodes = new TreeMap<>();
     private final TreeSet<NodeId> gone = new TreeSet<>();
     private final List<SimClient> clients = new ArrayList<>();
@@ -61,7 +62,12 @@ public final class SimCluster {
 
     /** How a run ended. */
     public record Result(
-            @Nullable String violation, long hash, long events, int answered, List<String> trace) {}
+            @Nullable String violation,
+            long hash,
+            long events,
+            int answered,
+            DeviceCounts counts,
+            List<String> trace) {}
 
     private SimCluster(long seed, SimOptions options, SimRules rules, boolean tracing) {
         this.scheduler = new SimScheduler(seed);
@@ -93,6 +99,7 @@ public final class SimCluster {
                 cluster.scheduler.hash(),
                 cluster.scheduler.executed(),
                 cluster.history.answered(),
+                cluster.counts,
                 cluster.trace == null ? List.of() : cluster.trace);
     }
 

@@ -4,8 +4,6 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
-import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.ChunkSession;
@@ -14,7 +12,6 @@ import org.keelfs.register.ReadPlan;
 import org.keelfs.register.ReadRound;
 import org.keelfs.register.ReadRound.FirstAsked;
 import org.keelfs.register.StaleEpoch;
-import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 
@@ -60,8 +57,6 @@ final class SimIo {
             case READ -> {
                 if (absent || session == null) {
                     zeros(operation);
-                } else if (session.grant().mode() == Mode.SHARED) {
-                    sharedRead(operation, session);
                 } else {
                     read(operation, session);
                 }
@@ -69,14 +64,12 @@ final class SimIo {
             case WRITE, TRIM -> {
                 if (session == null || writing.stream().anyMatch(operation.run::overlaps)) {
                     client.again(operation);
-                } else if (session.grant().mode() == Mode.SHARED) {
-                    sharedWrite(operation, session);
                 } else {
                     write(operation, session);
                 }
             }
             case TRUNCATE -> truncate(operation);
-            case CLONE -> client.opener().cloneChunk(operation);
+            case CLONE -> cloneChunk(operation);
         }
     }
 
@@ -136,40 +129,10 @@ final class SimIo {
                         outcome -> {
                             switch (outcome) {
                                 case ReadOutcome.Answered(var found, _, _) -> {
-                                    values.addAll(valuesOf(part.run(), found));
+                                    values.addAll(SimPayload.valuesOf(part.run(), found));
                                     readPart(read, session, parts, values);
                                 }
                                 case ReadOutcome.InDoubt(_) -> settle(read, session);
-                                case StaleEpoch(_) -> over(read, session);
-                                default -> catchUpAndRetry(read, session);
-                            }
-                        });
-    }
-
-    private static List<Long> valuesOf(SectorRun run, List<ValueRun> found) {
-        var values = new ArrayList<Long>(Collections.nCopies(run.count(), 0L));
-        for (ValueRun value : found) {
-            if (value.payload() instanceof SimPayload(long number, _)) {
-                for (int s = value.run().first(); s < value.run().end(); s++) {
-                    values.set(s - run.first(), number);
-                }
-            }
-        }
-        return values;
-    }
-
-    private void sharedRead(SimOperation read, ChunkSession session) {
-        var order = new ArrayList<>(session.grant().set().nodes());
-        Collections.rotate(order, cluster.scheduler.below(order.size()));
-        var round = cluster.rules.sharedRead(session, read.run, order, cluster.times());
-        var _ =
-                client.run(
-                        round,
-                        session,
-                        outcome -> {
-                            switch (outcome) {
-                                case ReadOutcome.Answered(var found, _, _) ->
-                                        client.answer(read, valuesOf(read.run, found));
                                 case StaleEpoch(_) -> over(read, session);
                                 default -> catchUpAndRetry(read, session);
                             }
@@ -212,12 +175,6 @@ final class SimIo {
 
     // ---- writes ----
 
-    private @Nullable Payload payload(SimOperation write) {
-        return write.kind == SimOperation.Kind.TRIM
-                ? null
-                : new SimPayload(write.value, write.run.count());
-    }
-
     private void sent(SimOperation write, ChunkSession session) {
         write.sentUnder = client.grant();
         write.entries.forEach(e -> cluster.history.sent(e, session.grant().epoch()));
@@ -226,7 +183,7 @@ final class SimIo {
     private void write(SimOperation write, ChunkSession session) {
         sent(write, session);
         writing.add(write.run);
-        var round = cluster.rules.write(session, write.run, payload(write), cluster.times());
+        var round = cluster.rules.write(session, write.run, write.payload(), cluster.times());
         var holder = new ArrayList<RoundRunner<WriteOutcome>>(1);
         var runner =
                 client.prepare(
@@ -279,27 +236,17 @@ final class SimIo {
         }
     }
 
-    private void sharedWrite(SimOperation write, ChunkSession session) {
-        sent(write, session);
-        var round =
-                cluster.rules.sharedWrite(session, write.run, _ -> payload(write), cluster.times());
-        var _ =
-                client.run(
-                        round,
-                        session,
-                        outcome -> {
-                            switch (outcome) {
-                                case WriteOutcome.Stored(_, _, _, _) -> client.done(write);
-                                case StaleEpoch(_) -> {
-                                    write.unknown = true;
-                                    over(write, session);
-                                }
-                                default -> {
-                                    catchUp(session);
-                                    client.end(write);
-                                }
-                            }
-                        });
+    private void cloneChunk(SimOperation clone) {
+        var from = client.session();
+        Runnable command =
+                () ->
+                        client.<Boolean>ask(
+                                reply -> cluster.metadata.cloneFile(from, 0, reply),
+                                _ -> {
+                                    client.opener().forget();
+                                    client.end(clone);
+                                });
+        client.opener().freeze(0, command);
     }
 
     private void truncate(SimOperation truncate) {

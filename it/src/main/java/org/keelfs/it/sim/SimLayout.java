@@ -23,6 +23,10 @@ record SimLayout(
         @Nullable Hint hint,
         @Nullable WholeChunk before,
         Membership.@Nullable CopySource origin) {
+    static SimLayout refused(Errno errno) {
+        return new SimLayout(errno, null, null, null, null);
+    }
+
     /**
      * The membership in the capability for a round.
      *

@@ -7,10 +7,11 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
 import org.keelfs.base.Invariant;
-import org.keelfs.base.InvariantViolation;
 import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.ChunkRequest;
@@ -40,6 +41,7 @@ import org.keelfs.namespace.Origin;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.ChunkGrant;
@@ -54,7 +56,7 @@ import org.keelfs.tables.StoredTables;
 
 /**
  * Drives the metadata server's state machines (leases, layouts, fences) over tables in memory. One
- * file has the chunk that all clients use; another file clones it at times.
+ * file has the chunks that all clients use; another file clones them at times.
  */
 final class SimMetadata implements SimLeases.Port {
     static final int ENDPOINT = 0;
@@ -88,6 +90,9 @@ final class SimMetadata implements SimLeases.Port {
         final ChunkWant want;
         final Consumer<SimLayout> reply;
 
+        /** Lets other sessions have leases again, after a recall. */
+        Runnable release = () -> {};
+
         Asked(SessionId session, ChunkWant want, Consumer<SimLayout> reply) {
             super(session, VOLUME, List.of(want));
             this.want = want;
@@ -109,9 +114,8 @@ final class SimMetadata implements SimLeases.Port {
         this.fences = cluster.rules.fences(epochs);
         open(HEALER);
         if (options.shared) {
-            // A device exists from the start. Its first user seals it (R8).
-            record(new ChunkChange.Create(file, 0, newEpoch(), 0, new byte[1], cluster.place()));
-            var _ = drawForReaders();
+            var grow = SetAttributesCommand.truncate(file, (long) options.chunks * CHUNK_BYTES);
+            Invariant.check(run(grow) && run(new SetSharedCommand(file, true, 0)), "a device");
         }
     }
 
@@ -137,7 +141,7 @@ final class SimMetadata implements SimLeases.Port {
 
     /** The file's chunk. */
     @Nullable ChunkRow chunk() {
-        return chunkOf(file);
+        return chunkOf(file, 0);
     }
 
     @Nullable ChunkRow row(ChunkId chunk) {
@@ -146,7 +150,13 @@ final class SimMetadata implements SimLeases.Port {
 
     /** The chunks of both files. */
     List<ChunkRow> chunks() {
-        return Stream.of(chunkOf(file), chunkOf(clone)).filter(Objects::nonNull).toList();
+        return Stream.concat(chunksOf(file), chunksOf(clone)).toList();
+    }
+
+    private Stream<ChunkRow> chunksOf(InodeId inode) {
+        return IntStream.range(0, cluster.options.chunks)
+                .mapToObj(index -> chunkOf(inode, index))
+                .filter(Objects::nonNull);
     }
 
     /** A chunk that lacks a node, else a random one. */
@@ -178,13 +188,17 @@ final class SimMetadata implements SimLeases.Port {
                 && states.getFirst().stream().allMatch(state -> state.sealed() == row.epoch());
     }
 
-    private @Nullable ChunkRow chunkOf(InodeId inode) {
-        var id = tables.chunkAt(inode, 0);
+    private @Nullable ChunkRow chunkOf(InodeId inode, int index) {
+        var id = tables.chunkAt(inode, index);
         return id == null ? null : tables.chunk(id);
     }
 
     InodeId file() {
         return file;
+    }
+
+    SimDevice device() {
+        return new SimDevice(cluster, tables, file);
     }
 
     long newEpoch() {
@@ -196,7 +210,7 @@ final class SimMetadata implements SimLeases.Port {
         var row = cluster.rules.apply(change, tables);
         cluster.trace("metadata records %s%s", change, row == null ? ": too late" : "");
         if (row != null && row.opened()) {
-            cluster.history.opened(row.epoch());
+            device().onOpened(row.id(), row.epoch());
         }
         return Optional.ofNullable(row);
     }
@@ -246,19 +260,36 @@ final class SimMetadata implements SimLeases.Port {
 
     private void goOn(Asked request) {
         switch (layouts.decide(request, tables, cluster.scheduler.nowNs())) {
-            case ANSWER -> {
-                asked.remove(request);
-                request.reply.accept(describe(request.answers().getFirst()));
-            }
+            case ANSWER -> answer(request, describe(request.answers().getFirst()));
             case RECORD -> {
                 var rows = request.changes().stream().map(this::record).toList();
                 whenSynced(() -> onRecorded(request, rows));
             }
             case RECALL ->
-                    throw new InvariantViolation("no simulated client asks for a SHARED epoch");
+                    leases.alone(
+                            request.session(),
+                            release -> onRecalled(request, release),
+                            () -> answer(request, SimLayout.refused(Errno.EAGAIN)));
             case WAIT -> {
                 // The table returns the request later.
             }
+        }
+    }
+
+    private void onRecalled(Asked request, Runnable release) {
+        if (asked.contains(request)) {
+            request.release = release;
+            request.onRecalled();
+            goOn(request);
+        } else {
+            release.run(); // The server has restarted.
+        }
+    }
+
+    private void answer(Asked request, SimLayout answer) {
+        if (asked.remove(request)) {
+            request.reply.accept(answer);
+            request.release.run();
         }
     }
 
@@ -310,6 +341,7 @@ final class SimMetadata implements SimLeases.Port {
         cluster.healing.restart();
         var again = List.copyOf(asked);
         asked.clear();
+        again.forEach(request -> request.release.run());
         again.forEach(request -> layout(request.session(), request.want, request.reply));
     }
 
@@ -330,15 +362,16 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** The other file gets the chunk too, if it may be frozen. */
-    void cloneFile(SessionId session, Consumer<Boolean> reply) {
+    void cloneFile(SessionId session, int index, Consumer<Boolean> reply) {
         leases.alone(
                 session,
                 applied -> {
-                    boolean cloned = run(new CloneCommand(file, clone, 0, 0, 1, 0, 0, false));
-                    cluster.trace("metadata clones %s: %s", chunk(), cloned);
+                    boolean cloned =
+                            run(new CloneCommand(file, clone, index, index, 1, 0, 0, false));
+                    cluster.trace("metadata clones %s: %s", chunkOf(file, index), cloned);
                     collect();
-                    applied.run();
                     reply.accept(cloned);
+                    applied.run();
                 },
                 () -> reply.accept(false));
     }
@@ -486,20 +519,13 @@ final class SimMetadata implements SimLeases.Port {
 
     /** Whether all members can vote: no change of the set, no unopened copy, no tombstone. */
     boolean allVote() {
-        var row = chunk();
-        return !changing
-                && (row == null
-                        || (row.origin() == null
-                                && row.replicas().nodes().stream()
-                                        .noneMatch(id -> cluster.node(id).hasTombstone(row.id()))));
+        return !changing && chunksOf(file).allMatch(this::allVote);
     }
 
-    /** The chunk in a fresh epoch that no session was given yet. */
-    ChunkRow drawForReaders() {
-        var row = chunk();
-        Invariant.check(row != null, "there is a chunk");
-        return record(new ChunkChange.Draw(row.id(), file, 0, row.epoch(), newEpoch(), 0))
-                .orElseThrow();
+    private boolean allVote(ChunkRow row) {
+        return row.origin() == null
+                && row.replicas().nodes().stream()
+                        .noneMatch(id -> cluster.node(id).hasTombstone(row.id()));
     }
 
     /** The copy is OPEN on the set in effect. */

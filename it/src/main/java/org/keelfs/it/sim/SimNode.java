@@ -17,6 +17,7 @@ import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaState;
+import org.keelfs.register.ValueRun;
 
 /**
  * A storage node: the real replica state machine over a table in memory and a disk that forgets.
@@ -50,6 +51,10 @@ final class SimNode {
 
     @Nullable ReplicaState state(ChunkId chunk) {
         return table.state(chunk);
+    }
+
+    List<ValueRun> values(ChunkId chunk) {
+        return table.values(chunk, cluster.whole());
     }
 
     boolean hasTombstone(ChunkId chunk) {

@@ -32,8 +32,11 @@ final class SimOpener {
     /** No epoch that this client knows is greater. */
     private long seenEpoch;
 
-    /** A clone that waits until the chunk is OPEN for it. */
-    private @Nullable SimOperation cloning;
+    /** Goes on with a clone when the chunk is OPEN for it. */
+    private @Nullable Runnable cloning;
+
+    /** Position of the chunk. Only a snapshot asks for another one than the first. */
+    private int index;
 
     SimOpener(SimClient client) {
         this.client = client;
@@ -70,6 +73,7 @@ final class SimOpener {
         chunk = null;
         layout = null;
         absent = false;
+        index = 0;
     }
 
     /** The client has a new session. */
@@ -104,10 +108,11 @@ final class SimOpener {
         ask(true, client.wantsToStore() ? Use.CHANGE : Use.READ);
     }
 
-    /** Seals the chunk in an epoch without a writer, and then clones it. */
-    void cloneChunk(SimOperation operation) {
-        cloning = operation;
+    /** Seals a chunk in an epoch without a writer, so that it can be cloned. */
+    void freeze(int position, Runnable then) {
+        cloning = then;
         forget();
+        index = position;
         ask(false, Use.FREEZE);
     }
 
@@ -117,7 +122,7 @@ final class SimOpener {
         var want =
                 new ChunkWant(
                         cluster.metadata.file(),
-                        0,
+                        index,
                         use == Use.CHANGE,
                         String.valueOf(cluster.newValue()).getBytes(US_ASCII),
                         known == null ? 0 : known.epoch(),
@@ -131,7 +136,14 @@ final class SimOpener {
 
     private void onLayout(ChunkWant want, SimLayout answer) {
         if (answer.refusal() == Errno.EAGAIN) {
-            client.later(ASK_AGAIN_NS, () -> ask(false, want.use()));
+            var session = client.session();
+            client.later(
+                    ASK_AGAIN_NS,
+                    () -> {
+                        if (session.equals(client.session())) {
+                            ask(false, want.use());
+                        }
+                    });
             return;
         }
         var row = answer.chunk();
@@ -162,12 +174,7 @@ final class SimOpener {
     private ChunkGrant grant(ChunkRow row) {
         var writes = row.lastWriter() == client.session().value() ? Mode.WRITE : Mode.READ;
         return new ChunkGrant(
-                row.id(),
-                row.epoch(),
-                row.replicas(),
-                cluster.whole(),
-                cluster.options.shared ? Mode.SHARED : writes,
-                client.session());
+                row.id(), row.epoch(), row.replicas(), cluster.whole(), writes, client.session());
     }
 
     private void use(
@@ -186,9 +193,7 @@ final class SimOpener {
     private void seal(SimLayout of, ChunkRow row) {
         var held = grant(row);
         boolean copy = row.origin() != null;
-        // R8: the row does not know the writers of a SHARED epoch, so its hint means nothing.
-        var hint = cluster.options.shared ? null : of.hint();
-        var plan = new SealPlan(held, held.set(), hint, cluster.times());
+        var plan = new SealPlan(held, held.set(), of.hint(), cluster.times());
         var session = client.session();
         var _ =
                 client.run(
@@ -199,7 +204,7 @@ final class SimOpener {
                                 return;
                             }
                             if (outcome instanceof SealOutcome.Sealed opened) {
-                                cluster.history.opened(opened.epoch());
+                                cluster.metadata.device().onOpened(row.id(), opened.epoch());
                                 use(held, false, opened.sealed(), null);
                                 report(held);
                             } else {
@@ -228,13 +233,7 @@ final class SimOpener {
         var clone = cloning;
         cloning = null;
         if (clone != null) {
-            var session = client.session();
-            client.<Boolean>ask(
-                    reply -> cluster.metadata.cloneFile(session, reply),
-                    _ -> {
-                        forget();
-                        client.end(clone);
-                    });
+            clone.run();
         }
         client.serve();
     }

@@ -2,8 +2,11 @@ package org.keelfs.it.sim;
 
 import java.util.ArrayList;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.it.check.SectorAccess;
+import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
+import org.keelfs.register.ValueRun;
 
 /** One call of a workload: over a run, with one entry in the history for each sector. */
 final class SimOperation {
@@ -40,14 +43,36 @@ final class SimOperation {
 
     boolean ended;
 
+    /** Position of its chunk. Only hosts of a device use another one than the first. */
+    int chunk;
+
+    /** What a host has sent of this write so far. */
+    @Nullable ValueRun sent;
+
+    /** A host's trim has met a chunk. A trim creates none. */
+    boolean metChunk;
+
+    /** Of the inode, under the lease of a read's last attempt. */
+    long version;
+
+    /** By the history's clock. */
+    long begunAt;
+
+    /** The values that a snapshot has so far. */
+    final List<Long> cloned = new ArrayList<>();
+
     SimOperation(Kind kind, SectorRun run, long value) {
         this.kind = kind;
         this.run = run;
         this.value = value;
     }
 
+    @Nullable Payload payload() {
+        return kind == Kind.TRIM ? null : new SimPayload(value, run.count());
+    }
+
     @Override
     public String toString() {
-        return kind + " " + run + (kind == Kind.WRITE ? " " + value : "");
+        return kind + " " + chunk + ":" + run + (kind == Kind.WRITE ? " " + value : "");
     }
 }

@@ -22,8 +22,14 @@ public final class SimOptions {
     public int trimPercent;
     public int truncatePercent;
 
-    /** The chunk is a device that all clients write at once (R8), and not a file's. */
+    /** The file is a device that its hosts write at once (R8). */
     public boolean shared;
+
+    /** Of a shared device, each with {@link #sectors}. Another file has one. */
+    public int chunks = 1;
+
+    /** The first client is no host of the device, but a mount: it reads, and takes snapshots. */
+    public boolean mounted;
 
     /** Network: chances per message. */
     public int lossPercent;
@@ -120,10 +126,12 @@ public final class SimOptions {
         o.slowLinks = sometimes(random, 6);
         o.deadlineNs = 25_000 + random.nextInt(175_000);
         o.copyPercent = sometimes(random, 40);
-        o.copyPercent = o.shared ? 0 : o.copyPercent;
-        // In SHARED mode no client repairs a replica that missed the seal. If a sealed replica then
-        // became non-voting, the majority could be lost.
-        o.oldCopyPercent = o.shared ? 0 : sometimes(random, 15);
+        o.oldCopyPercent = sometimes(random, 15);
+        if (o.shared) {
+            o.chunks = 1 + random.nextInt(2);
+            o.mounted = random.nextInt(3) > 0;
+            o.clients += o.mounted ? 1 : 0;
+        }
         return o;
     }
 

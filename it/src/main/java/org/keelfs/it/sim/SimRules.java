@@ -16,7 +16,6 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
-import org.keelfs.register.PayloadSource;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
@@ -26,6 +25,7 @@ import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SharedReadRound;
 import org.keelfs.register.SharedWriteRound;
+import org.keelfs.register.ValueRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
@@ -100,9 +100,28 @@ public class SimRules {
         return new WriteRound(session, run, session.nextTimestamp(), payload, times);
     }
 
-    public Round<WriteOutcome> sharedWrite(
-            ChunkSession session, SectorRun run, PayloadSource payload, RoundTimes times) {
-        return new SharedWriteRound(session, run, payload, times);
+    /** The round as a host runs it. */
+    public Round<WriteOutcome> sharedWrite(ChunkSession session, SharedWriteRound round) {
+        return round;
+    }
+
+    /** Goes on with a write of a host whose outcome is unknown (R6). */
+    public SharedWriteRound repeat(ChunkSession session, ValueRun sent, RoundTimes times) {
+        return SharedWriteRound.repeating(session, sent, times);
+    }
+
+    /**
+     * Whether a host keeps this answer for later reads.
+     *
+     * @param frozen null where there is no chunk
+     */
+    public boolean hostKeeps(@Nullable ChunkRow frozen) {
+        return false;
+    }
+
+    /** How many chunks a snapshot freezes and clones before it returns its lease. */
+    public int chunksUnderOneLease(int all) {
+        return all;
     }
 
     public Round<ReadOutcome> sharedRead(

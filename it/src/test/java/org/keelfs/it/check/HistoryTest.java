@@ -3,6 +3,7 @@ package org.keelfs.it.check;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class HistoryTest {
@@ -65,7 +66,7 @@ class HistoryTest {
     @Test
     void aWriteOfUnknownOutcomeMustNotSurfaceAfterTheNextEpochWasRead() {
         history.unknown(write(1, 1));
-        history.opened(2);
+        history.opened(0, 2);
         read(0);
         read(1);
         assertNotNull(history.check());
@@ -84,5 +85,25 @@ class HistoryTest {
         history.done(write(0, 1));
         read(0);
         assertNull(history.check());
+    }
+
+    /** Sector 0 and then sector 1 get a value during the snapshot. */
+    private void snapshotDuringTwoWrites(long first, long second) {
+        long begunAt = history.now();
+        history.done(write(1, 1));
+        history.done(history.invokeWrite(0, 1, 2));
+        history.snapshot(begunAt, List.of(first, second));
+    }
+
+    @Test
+    void aSnapshotMayShowAnyMomentOfItsTime() {
+        snapshotDuringTwoWrites(1, 0);
+        assertNull(history.check());
+    }
+
+    @Test
+    void aSnapshotWithAWriteButWithoutAnEarlierOneIsFound() {
+        snapshotDuringTwoWrites(0, 2);
+        assertNotNull(history.check());
     }
 }

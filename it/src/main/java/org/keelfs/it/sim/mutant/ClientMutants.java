@@ -12,7 +12,6 @@ import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
 import org.keelfs.register.Digest;
-import org.keelfs.register.PayloadSource;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -21,6 +20,7 @@ import org.keelfs.register.RoundEffects;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
+import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
@@ -131,11 +131,9 @@ final class ClientMutants {
     /** A write that is sent again gets a new timestamp, though others may have written since. */
     static final class NewTimestampOnRetry extends SimRules {
         @Override
-        public Round<WriteOutcome> sharedWrite(
-                ChunkSession session, SectorRun run, PayloadSource payload, RoundTimes times) {
+        public Round<WriteOutcome> sharedWrite(ChunkSession session, SharedWriteRound round) {
             int firstWrites = session.grant().set().size();
-            return new RestampingRound<>(
-                    super.sharedWrite(session, run, payload, times), session, firstWrites);
+            return new RestampingRound<>(round, session, firstWrites);
         }
     }
 

@@ -129,7 +129,28 @@ public enum Mutant {
                 o.deadlineNs = 30_000; // Writes end in doubt.
             }),
     VOTES_BEFORE_IT_COPIED(NodeMutants.VotesBeforeItCopied::new, Mutant::copies),
-    ORIGIN_DROPPED_BEFORE_THE_COPY_IS_OPEN(ServerMutants.DropsOrigin::new, Mutant::copies);
+    ORIGIN_DROPPED_BEFORE_THE_COPY_IS_OPEN(ServerMutants.DropsOrigin::new, Mutant::copies),
+
+    NEW_TIMESTAMP_AFTER_STALE(
+            DeviceMutants.NewTimestampAfterStale::new,
+            o -> {
+                shared(o);
+                o.clients = 3;
+                o.setChangePercent = 60;
+                o.spareNodes = 1;
+            }),
+    HOST_KEEPS_A_FROZEN_CHUNK(DeviceMutants.KeepsFrozen::new, Mutant::snapshots),
+    HOST_KEEPS_AN_ABSENT_CHUNK(DeviceMutants.KeepsAbsent::new, Mutant::shared),
+    DRAW_KEEPS_THE_VERSION(DeviceMutants.DrawKeepsVersion::new, Mutant::mounted),
+    SHARED_EPOCH_WITHOUT_RECALL(DeviceMutants.DrawsWithoutRecall::new, Mutant::mounted),
+    CHUNK_REOPENED_BEFORE_ALL_ARE_FROZEN(
+            DeviceMutants.SnapshotByChunks::new,
+            o -> {
+                snapshots(o);
+                o.chunks = 2;
+                o.writePercent = 80;
+                o.freezePercent = 40;
+            });
 
     private final Supplier<SimRules> rules;
     private final Consumer<SimOptions> scenario;
@@ -176,6 +197,19 @@ public enum Mutant {
     private static void shared(SimOptions o) {
         losses(o);
         o.shared = true;
+    }
+
+    /** Two hosts and a mount. */
+    private static void mounted(SimOptions o) {
+        o.shared = true;
+        o.mounted = true;
+        o.clients = 3;
+        o.latePercent = 5;
+    }
+
+    private static void snapshots(SimOptions o) {
+        mounted(o);
+        o.copyPercent = 40;
     }
 
     /** Evicted sessions go on, and do not know of their eviction yet. */

@@ -4,6 +4,7 @@ import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.DeviceCounts;
 import org.keelfs.it.sim.failover.FailoverCounts;
 import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverRules;
@@ -17,6 +18,7 @@ public final class Simulate {
     private final boolean failover;
     private final @Nullable String variant;
     private final PrintStream out;
+    private DeviceCounts onDevices = new DeviceCounts();
 
     private Simulate(boolean failover, @Nullable String variant, PrintStream out) {
         this.failover = failover;
@@ -48,12 +50,13 @@ public final class Simulate {
         long to = dots < 0 ? from : Long.parseLong(argument.substring(dots + 2));
         long failed = 0;
         var counts = new FailoverCounts();
+        onDevices = new DeviceCounts();
         for (long seed = from; seed <= to; seed++) {
             boolean passed =
                     failover ? playFailover(seed, from == to, counts) : play(seed, from == to);
             failed += passed ? 0 : 1;
         }
-        out.printf("%s: %d failed%s%n", argument, failed, failover ? "; " + counts : "");
+        out.printf("%s: %d failed; %s%n", argument, failed, failover ? counts : onDevices);
         return failed;
     }
 
@@ -61,6 +64,7 @@ public final class Simulate {
     private boolean play(long seed, boolean alone) {
         Mutant mutant = variant == null ? Mutant.NONE : Mutant.valueOf(variant);
         var result = mutant.run(seed, alone);
+        onDevices.add(result.counts());
         if (alone || result.violation() != null) {
             out.printf("seed %d: %s%n", seed, mutant.options(seed));
             out.printf(

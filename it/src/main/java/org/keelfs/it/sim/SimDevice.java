@@ -1,0 +1,47 @@
+package org.keelfs.it.sim;
+
+import java.util.Collections;
+import java.util.List;
+import org.keelfs.base.InvariantViolation;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Tables;
+
+/** What the checks of a run need to know about the file, from the tables and the nodes. */
+record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
+    long version() {
+        var row = tables.inode(file);
+        return row == null ? 0 : row.attributes().version();
+    }
+
+    /** The epochs of another chunk end no write of a host. */
+    void onOpened(ChunkId chunk, long epoch) {
+        var options = cluster.options;
+        for (int index = 0; index < options.chunks; index++) {
+            if (!options.shared || chunk.equals(tables.chunkAt(file, index))) {
+                for (int sector = 0; sector < options.sectors; sector++) {
+                    cluster.history.opened(index * options.sectors + sector, epoch);
+                }
+            }
+        }
+    }
+
+    /** The values of a chunk that was just cloned, a sector each. */
+    List<Long> frozenValues(int index) {
+        var id = tables.chunkAt(file, index);
+        ChunkRow row = id == null ? null : tables.chunk(id);
+        if (row == null) {
+            return Collections.nCopies(cluster.options.sectors, 0L);
+        }
+        for (NodeId member : row.replicas().nodes()) {
+            var node = cluster.node(member);
+            var state = node.state(row.id());
+            if (state != null && state.sealed() >= row.frozenEpoch()) {
+                return SimPayload.valuesOf(cluster.whole(), node.values(row.id()));
+            }
+        }
+        throw new InvariantViolation("no replica has the frozen " + row);
+    }
+}

@@ -1,0 +1,222 @@
+package org.keelfs.it.sim;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
+import org.keelfs.layout.ChunkWant;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.ChunkSession;
+import org.keelfs.register.ReadOutcome;
+import org.keelfs.register.SealOutcome;
+import org.keelfs.register.SealPlan;
+import org.keelfs.register.SharedWriteRound;
+import org.keelfs.register.StaleEpoch;
+import org.keelfs.register.WriteOutcome;
+
+/**
+ * One chunk of a shared device at one of its hosts (R8). A host has no lease and no cache. It never
+ * gives an operation up, and keeps the chunk whatever happens to its session.
+ */
+final class SimSharedChunk {
+    private static final long ASK_AGAIN_NS = 8_000;
+
+    private final SimClient client;
+    private final SimCluster cluster;
+    private final int index;
+
+    /** Operations that began too late for the request that is on its way. */
+    private final List<SimOperation> waiting = new ArrayList<>();
+
+    private @Nullable Held kept;
+    private boolean asking;
+
+    /** The last epoch in which this host could not go on, or 0. */
+    private long endedEpoch;
+
+    /**
+     * @param session null where there is no chunk
+     */
+    private record Held(SimLayout layout, @Nullable ChunkSession session) {
+        boolean isWritable() {
+            return layout.chunk() != null && layout.chunk().isShared();
+        }
+    }
+
+    SimSharedChunk(SimClient client, int index) {
+        this.client = client;
+        this.cluster = client.cluster;
+        this.index = index;
+    }
+
+    void begin(SimOperation operation) {
+        if (kept != null && (kept.isWritable() || !writes(operation))) {
+            run(operation, kept);
+        } else {
+            waiting.add(operation);
+            ask();
+        }
+    }
+
+    private static boolean writes(SimOperation operation) {
+        return operation.kind == SimOperation.Kind.WRITE || operation.metChunk;
+    }
+
+    // ---- the chunk ----
+
+    private void ask() {
+        if (asking || waiting.isEmpty()) {
+            return;
+        }
+        asking = true;
+        var askers = List.copyOf(waiting);
+        waiting.clear();
+        var want =
+                new ChunkWant(
+                        cluster.metadata.file(),
+                        index,
+                        askers.stream().anyMatch(SimSharedChunk::writes),
+                        new byte[1],
+                        endedEpoch,
+                        endedEpoch != 0,
+                        ChunkWant.Use.SHARED);
+        var from = client.session();
+        client.<SimLayout>askInAnySession(
+                reply -> cluster.metadata.layout(from, want, reply),
+                layout -> {
+                    var row = layout.chunk();
+                    if (layout.refusal() != null) {
+                        client.later(ASK_AGAIN_NS, () -> resume(askers));
+                    } else if (row == null) {
+                        use(new Held(layout, null), askers);
+                    } else {
+                        var grant =
+                                new ChunkGrant(
+                                        row.id(),
+                                        row.epoch(),
+                                        row.replicas(),
+                                        cluster.whole(),
+                                        ChunkGrant.Mode.SHARED,
+                                        from);
+                        open(layout, row, grant, askers);
+                    }
+                });
+    }
+
+    private void open(SimLayout layout, ChunkRow row, ChunkGrant grant, List<SimOperation> askers) {
+        var held = new Held(layout, ChunkSession.joined(grant, client.counters(), null));
+        if (row.opened()) {
+            use(held, askers);
+            return;
+        }
+        var plan = new SealPlan(grant, grant.set(), layout.hint(), cluster.times());
+        client.run(
+                layout,
+                row.origin() == null ? cluster.rules.seal(plan) : cluster.rules.sealCopy(plan),
+                outcome -> {
+                    if (outcome instanceof SealOutcome.Sealed) {
+                        report(grant);
+                        use(held, askers);
+                    } else {
+                        endedEpoch = grant.epoch();
+                        resume(askers);
+                    }
+                });
+    }
+
+    private void report(ChunkGrant of) {
+        cluster.metadata.device().onOpened(of.chunk(), of.epoch());
+        client.<Boolean>askInAnySession(
+                reply -> cluster.metadata.sealed(of.session(), of.chunk(), of.epoch(), reply),
+                _ -> {});
+    }
+
+    /** An absent or frozen chunk is good only for the reads that began before the request. */
+    private void use(Held held, List<SimOperation> askers) {
+        Invariant.check(
+                held.isWritable() || askers.stream().noneMatch(SimSharedChunk::writes),
+                "a host that writes gets a SHARED epoch");
+        boolean keeps = held.isWritable() || cluster.rules.hostKeeps(held.layout.chunk());
+        kept = keeps ? held : null;
+        askers.forEach(operation -> run(operation, held));
+        resume(List.of());
+    }
+
+    private void resume(List<SimOperation> unserved) {
+        var all = new ArrayList<>(unserved);
+        all.addAll(waiting);
+        waiting.clear();
+        all.forEach(this::begin);
+        asking = false;
+        ask();
+    }
+
+    // ---- operations ----
+
+    private void run(SimOperation operation, Held held) {
+        operation.metChunk |= operation.kind == SimOperation.Kind.TRIM && held.session != null;
+        if (held.session == null && operation.kind == SimOperation.Kind.TRIM) {
+            client.done(operation);
+        } else if (held.session == null) {
+            client.answer(operation, Collections.nCopies(operation.run.count(), 0L));
+        } else if (!operation.kind.stores()) {
+            read(operation, held, held.session);
+        } else if (held.isWritable()) {
+            write(operation, held, held.session);
+        } else {
+            begin(operation); // The trim needs a copy of the frozen chunk.
+        }
+    }
+
+    private void read(SimOperation read, Held held, ChunkSession session) {
+        var order = new ArrayList<>(session.grant().set().nodes());
+        Collections.rotate(order, cluster.scheduler.below(order.size()));
+        client.run(
+                held.layout,
+                cluster.rules.sharedRead(session, read.run, order, cluster.times()),
+                outcome -> {
+                    if (outcome instanceof ReadOutcome.Answered(var found, _, _)) {
+                        client.answer(read, SimPayload.valuesOf(read.run, found));
+                    } else {
+                        again(read, held, session, outcome instanceof StaleEpoch);
+                    }
+                });
+    }
+
+    private void write(SimOperation write, Held held, ChunkSession session) {
+        write.entries.forEach(entry -> cluster.history.sent(entry, session.grant().epoch()));
+        var round =
+                write.sent == null
+                        ? new SharedWriteRound(
+                                session, write.run, _ -> write.payload(), cluster.times())
+                        : cluster.rules.repeat(session, write.sent, cluster.times());
+        if (write.sent != null) {
+            cluster.counts.onRepeated(write.sent.timestamp().epoch(), held.layout);
+        }
+        client.run(
+                held.layout,
+                cluster.rules.sharedWrite(session, round),
+                outcome -> {
+                    if (outcome instanceof WriteOutcome.Stored) {
+                        client.done(write);
+                    } else {
+                        write.sent = round.sent() == null ? write.sent : round.sent();
+                        again(write, held, session, outcome instanceof StaleEpoch);
+                    }
+                });
+    }
+
+    /** No host catches a replica up. Only the seal of a fresh epoch brings it back. */
+    private void again(SimOperation operation, Held held, ChunkSession session, boolean stale) {
+        boolean ends = stale ? held.isWritable() : !session.behind().isEmpty();
+        if (ends) {
+            endedEpoch = Math.max(endedEpoch, session.grant().epoch());
+        }
+        if (ends || stale) {
+            kept = held.equals(kept) ? null : kept;
+        }
+        begin(operation);
+    }
+}

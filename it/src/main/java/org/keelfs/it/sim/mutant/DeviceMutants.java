@@ -1,0 +1,79 @@
+package org.keelfs.it.sim.mutant;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.SimRules;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.LayoutDecision;
+import org.keelfs.layout.LayoutRules;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.register.ChunkSession;
+import org.keelfs.register.RoundTimes;
+import org.keelfs.register.SharedWriteRound;
+import org.keelfs.register.ValueRun;
+
+/** Hosts, mounts and metadata servers that break one rule of a shared device. */
+final class DeviceMutants {
+    private DeviceMutants() {}
+
+    /** In a later epoch a write begins anew, though a read may have seen it. */
+    static final class NewTimestampAfterStale extends SimRules {
+        @Override
+        public SharedWriteRound repeat(ChunkSession session, ValueRun sent, RoundTimes times) {
+            return sent.timestamp().epoch() == session.grant().epoch()
+                    ? super.repeat(session, sent, times)
+                    : new SharedWriteRound(session, sent.run(), _ -> sent.payload(), times);
+        }
+    }
+
+    /** A host goes on reading a frozen chunk, though another host may have a copy by now. */
+    static final class KeepsFrozen extends SimRules {
+        @Override
+        public boolean hostKeeps(@Nullable ChunkRow frozen) {
+            return frozen != null;
+        }
+    }
+
+    /** A host goes on reading zeros, though another host may have made the chunk by now. */
+    static final class KeepsAbsent extends SimRules {
+        @Override
+        public boolean hostKeeps(@Nullable ChunkRow frozen) {
+            return frozen == null;
+        }
+    }
+
+    /** A SHARED epoch is drawn, and the inode keeps its version. */
+    static final class DrawKeepsVersion extends SimRules {
+        @Override
+        public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
+            var before =
+                    change instanceof ChunkChange.Draw draw ? tables.inode(draw.inode()) : null;
+            var row = change.apply(tables);
+            if (before != null) {
+                tables.putInode(before);
+            }
+            return row;
+        }
+    }
+
+    /** A SHARED epoch begins while mounts hold leases. */
+    static final class DrawsWithoutRecall extends SimRules {
+        @Override
+        public LayoutRules layoutRules() {
+            return new LayoutRules(SEAL_TIMEOUT_NS) {
+                @Override
+                public boolean needsRecall(Ask ask, LayoutDecision decision) {
+                    return false;
+                }
+            };
+        }
+    }
+
+    /** A snapshot returns its lease after each chunk. */
+    static final class SnapshotByChunks extends SimRules {
+        @Override
+        public int chunksUnderOneLease(int all) {
+            return 1;
+        }
+    }
+}
