@@ -1,6 +1,7 @@
 package org.keelfs.layout;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -18,7 +19,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.WholeChunk;
 
-/** Rules R2 and R3 of the design, one test each. */
+/** Rules R2, R3 and R8 of the design, one test each. */
 class LayoutRulesTest {
     private static final LayoutRules RULES = new LayoutRules(LayoutRules.SEAL_TIMEOUT_NS);
     private static final SessionId A = new SessionId(1);
@@ -140,6 +141,89 @@ class LayoutRulesTest {
         void withOneReferenceLeftItIsWrittenInAFreshEpoch() {
             var writes = ask(LeaseMode.WRITE, true, Use.READ);
             assertEquals(LayoutDecision.FRESH, decide(chunk(0, true), writes));
+        }
+    }
+
+    /** The hosts of a shared device hold no lease. */
+    @Nested
+    class SharedDevices {
+        private static final ChunkRow OPEN = chunk(ChunkRow.SHARED, true);
+        private static final ChunkRow UNSEALED = chunk(ChunkRow.SHARED, false);
+        private static final LayoutRules.Ask READS = host(A, false, 0, false);
+        private static final LayoutRules.Ask WRITES = host(A, true, 0, false);
+
+        private static LayoutRules.Ask host(
+                SessionId session, boolean write, long knownEpoch, boolean newEpoch) {
+            var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, Use.SHARED);
+            var none = new LeaseState(FILE, LeaseMode.NONE, 0, 0);
+            return new LayoutRules.Ask(session, none, want, null, 0);
+        }
+
+        private static LayoutDecision whileBSeals(LayoutRules.Ask ask, boolean lives, long ageNs) {
+            var sealing = new Sealing(EPOCH, B, FILE, NOW - ageNs, null);
+            return RULES.decide(UNSEALED, ask, sealing, lives, NOW);
+        }
+
+        @Test
+        void onlyAWriteCreatesAChunk() {
+            assertEquals(LayoutDecision.ABSENT, decide(null, READS));
+            assertEquals(LayoutDecision.CREATE, decide(null, WRITES));
+        }
+
+        @Test
+        void allHostsJoinAnOpenSharedEpoch() {
+            assertEquals(LayoutDecision.GO_ON, decide(OPEN, READS));
+            assertEquals(LayoutDecision.GO_ON, decide(OPEN, host(B, true, 0, false)));
+        }
+
+        @Test
+        void noHostJoinsAnEpochOfReadersOrOfOneWriter() {
+            assertEquals(LayoutDecision.FRESH, decide(chunk(0, true), READS));
+            assertEquals(LayoutDecision.FRESH, decide(chunk(A.value(), true), WRITES));
+        }
+
+        @Test
+        void aHostEndsOnlyTheEpochThatItNames() {
+            assertEquals(LayoutDecision.FRESH, decide(OPEN, host(A, true, EPOCH, true)));
+            assertEquals(LayoutDecision.GO_ON, decide(OPEN, host(A, true, BEFORE, true)));
+            assertEquals(LayoutDecision.GO_ON, decide(OPEN, host(A, true, 0, true)));
+        }
+
+        @Test
+        void aFrozenChunkIsCopiedUnlessAHostCanReadItAsItIs() {
+            ChunkRow frozen = chunk(0, true).withReferences(2);
+            assertEquals(LayoutDecision.GO_ON, decide(frozen, READS));
+            assertEquals(LayoutDecision.COPY, decide(frozen, WRITES));
+            assertEquals(LayoutDecision.COPY, decide(frozen, host(A, false, EPOCH, true)));
+            assertEquals(LayoutDecision.COPY, decide(chunk(0, false).withReferences(2), READS));
+        }
+
+        @Test
+        void hostsAndMountsWaitForTheSealerUntilItIsLost() {
+            for (var ask : List.of(WRITES, ask(A, LeaseMode.READ, AFTER, 0))) {
+                assertEquals(LayoutDecision.WAIT, whileBSeals(ask, true, 0));
+                assertEquals(LayoutDecision.FRESH, whileBSeals(ask, false, 0));
+                assertEquals(
+                        LayoutDecision.FRESH, whileBSeals(ask, true, LayoutRules.SEAL_TIMEOUT_NS));
+                assertEquals(LayoutDecision.FRESH, decide(UNSEALED, ask), "after a restart");
+            }
+        }
+
+        @Test
+        void aMountEndsAnOpenSharedEpochBeforeItReads() {
+            assertEquals(LayoutDecision.FRESH, decide(OPEN, ask(A, LeaseMode.READ, AFTER, 0)));
+        }
+
+        @Test
+        void leasesAreRecalledOnlyBeforeASharedEpochBegins() {
+            var draws = List.of(LayoutDecision.CREATE, LayoutDecision.COPY, LayoutDecision.FRESH);
+            for (LayoutDecision decision : LayoutDecision.values()) {
+                assertEquals(
+                        draws.contains(decision),
+                        RULES.needsRecall(READS, decision),
+                        decision.name());
+                assertFalse(RULES.needsRecall(ask(A, LeaseMode.WRITE, AFTER, 0), decision));
+            }
         }
     }
 
