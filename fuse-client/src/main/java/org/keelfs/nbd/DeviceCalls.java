@@ -2,6 +2,7 @@ package org.keelfs.nbd;
 
 import java.util.HashSet;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
@@ -10,6 +11,11 @@ final class DeviceCalls {
     private final Executor executor;
     private final Set<Thread> running = new HashSet<>();
     private boolean isCancelled;
+
+    /** Calls that were started and have not ended. */
+    private int pending;
+
+    private CompletableFuture<Boolean> idle = CompletableFuture.completedFuture(true);
 
     DeviceCalls(Executor executor) {
         this.executor = executor;
@@ -21,6 +27,7 @@ final class DeviceCalls {
      * @param afterwards runs in any case; gets whether the call ran and returned
      */
     void start(Runnable call, Consumer<Boolean> afterwards) {
+        onStarted();
         executor.execute(
                 () -> {
                     boolean returned = false;
@@ -48,5 +55,19 @@ final class DeviceCalls {
 
     private synchronized void leave() {
         running.remove(Thread.currentThread());
+        if (--pending == 0) {
+            idle.complete(true);
+        }
+    }
+
+    private synchronized void onStarted() {
+        if (pending++ == 0) {
+            idle = new CompletableFuture<>();
+        }
+    }
+
+    /** Completes when no call runs or waits for its thread. */
+    synchronized CompletableFuture<Boolean> idle() {
+        return idle;
     }
 }

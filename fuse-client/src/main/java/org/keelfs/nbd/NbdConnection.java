@@ -10,6 +10,7 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -33,6 +34,7 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     private final NbdExport export;
     private final NbdBudget budget;
     private final DeviceCalls calls;
+    private final Supplier<CompletableFuture<?>> closedCalls;
     private final Runnable decoder = this::decode;
     private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
 
@@ -50,9 +52,21 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     private boolean isInputOver;
     private boolean isEnding;
 
+    /** The calls of connections that had ended when the handshake of this one did. */
+    private CompletableFuture<?> predecessors = CompletableFuture.completedFuture(true);
+
     private record Incoming(NbdRequest request, ByteBuf buffer) {}
 
-    NbdConnection(Channel channel, NbdExport export, NbdBudget budget, Executor executor) {
+    /**
+     * @param closedCalls gives the end of all calls of closed connections
+     */
+    NbdConnection(
+            Channel channel,
+            NbdExport export,
+            NbdBudget budget,
+            Executor executor,
+            Supplier<CompletableFuture<?>> closedCalls) {
+        this.closedCalls = closedCalls;
         this.channel = channel;
         this.export = export;
         this.budget = budget;
@@ -62,6 +76,11 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     /** Completes when the connection is closed and no call of it runs. */
     CompletableFuture<Boolean> ended() {
         return ended;
+    }
+
+    /** Completes when the calls have ended that a closed connection has left. */
+    CompletableFuture<Boolean> leftCalls() {
+        return isEnding ? calls.idle() : CompletableFuture.completedFuture(true);
     }
 
     @Override
@@ -153,6 +172,7 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         var _ = channel.writeAndFlush(replies);
         if (phase == NbdHandshake.Phase.TRANSMISSION) {
             transmission = negotiation.transmission();
+            predecessors = closedCalls.get();
         } else if (phase == NbdHandshake.Phase.CLOSE) {
             finish();
         }
@@ -213,8 +233,9 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
 
     private void start(NbdTransmission terms, NbdRequest request, ByteBuf buffer) {
         inFlight++;
+        CompletableFuture<?> earlier = predecessors;
         calls.start(
-                () -> terms.answer(request, buffer),
+                () -> terms.answer(request, buffer, earlier),
                 hasReply -> channel.eventLoop().execute(() -> reply(buffer, hasReply)));
     }
 

@@ -179,7 +179,7 @@ public final class NbdServer implements AutoCloseable {
     }
 
     private void accept(Channel channel) {
-        var connection = new NbdConnection(channel, export, budget, executor);
+        var connection = new NbdConnection(channel, export, budget, executor, this::leftCalls);
         channel.pipeline()
                 .addLast(new FlushConsolidationHandler(REPLIES_PER_WRITE_MAX, true), connection);
         connections.add(connection);
@@ -192,6 +192,13 @@ public final class NbdServer implements AutoCloseable {
                                     connections.remove(connection);
                                     limitConnections();
                                 });
+    }
+
+    private CompletableFuture<?> leftCalls() {
+        return CompletableFuture.allOf(
+                connections.stream()
+                        .map(NbdConnection::leftCalls)
+                        .toArray(CompletableFuture<?>[]::new));
     }
 
     private void limitConnections() {

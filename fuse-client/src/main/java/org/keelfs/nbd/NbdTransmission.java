@@ -3,6 +3,8 @@ package org.keelfs.nbd;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -52,21 +54,29 @@ record NbdTransmission(
                 };
     }
 
-    /** Runs a request, and replaces its payload in the buffer by the reply. May wait. */
-    void answer(NbdRequest request, ByteBuf buffer) {
+    /**
+     * Runs a request, and replaces its payload in the buffer by the reply. May wait.
+     *
+     * @param earlier calls of closed connections. A write of a killed client must not overwrite one
+     *     of its successor
+     */
+    void answer(NbdRequest request, ByteBuf buffer, Future<?> earlier) {
         Errno refusal = refusal(request);
         if (refusal != null) {
             fail(request, refusal, buffer);
             return;
         }
         try {
+            var _ = earlier.get();
             run(request, buffer);
+        } catch (InterruptedException _) {
+            fail(request, Errno.EIO, buffer);
         } catch (FsException e) {
             if (e.errno() != Errno.EINTR) {
                 LOG.warn("{} failed: {}", request, e.getMessage());
             }
             fail(request, toNbd(e.errno()), buffer);
-        } catch (RuntimeException e) {
+        } catch (ExecutionException | RuntimeException e) {
             LOG.error("{} failed", request, e);
             fail(request, Errno.EIO, buffer);
         }

@@ -1,5 +1,7 @@
 package org.keelfs.nbd;
 
+import static org.awaitility.Awaitility.await;
+
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -9,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.BlockDevice;
+import org.keelfs.client.api.BlockDevice.Extent;
 
 /** A device in memory whose reads and writes a test can hold up. */
 final class MemoryDevice implements BlockDevice {
@@ -22,6 +25,9 @@ final class MemoryDevice implements BlockDevice {
     final AtomicInteger trims = new AtomicInteger();
     volatile CountDownLatch gate = new CountDownLatch(0);
     volatile RuntimeException failure;
+
+    /** An interrupted call goes on until this gate opens, as a round of a shared device does. */
+    volatile CountDownLatch interruptedGate = new CountDownLatch(0);
 
     @Override
     public long size() {
@@ -73,6 +79,7 @@ final class MemoryDevice implements BlockDevice {
             gate.await();
         } catch (InterruptedException _) {
             interrupted.incrementAndGet();
+            await().until(() -> interruptedGate.getCount() == 0);
             throw new FsException(Errno.EINTR);
         }
         if (failure != null) {

@@ -303,4 +303,22 @@ final class NbdServerTest {
         clients.getFirst().close();
         await().until(late::hasInput);
     }
+
+    /** Otherwise the write of a killed virtual machine could overwrite one of its successor. */
+    @Test
+    void aNewConnectionWaitsForTheCallsOfAClosedOne() throws IOException {
+        device.gate = new CountDownLatch(1);
+        device.interruptedGate = new CountDownLatch(1);
+        RawNbdClient killed = ready();
+        killed.request(0, WRITE, 0, 4096);
+        awaitBegun(1);
+        killed.close();
+        await().until(() -> device.interrupted.get() == 1);
+        device.gate.countDown();
+        RawNbdClient next = ready();
+        next.request(0, WRITE, 0, 4096);
+        awaitBegun(1);
+        device.interruptedGate.countDown();
+        assertEquals(0, next.simpleReply());
+    }
 }

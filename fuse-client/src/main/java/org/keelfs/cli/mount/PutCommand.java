@@ -7,10 +7,13 @@ import java.nio.channels.ReadableByteChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
+import org.keelfs.client.block.BlockDevices;
+import org.keelfs.model.Name;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -36,6 +39,10 @@ public final class PutCommand implements Callable<Integer> {
                 var session = options.open();
                 var progress =
                         new Progress(name, file.equals("-") ? 0 : Files.size(Path.of(file)))) {
+            List<Name> path = VolumeFiles.components(name);
+            if (path.size() == 2 && path.getFirst().equals(Name.of(BlockDevices.DIRECTORY))) {
+                session.devices().requireUnused(path.getLast().toString());
+            }
             session.files().write(name, from, mode(), progress::onCopied);
         }
         return ExitCode.OK;

@@ -162,6 +162,15 @@ public final class BlockDevices {
         }
     }
 
+    /** Throws EBUSY if a host uses a device of this name. */
+    public void requireUnused(String name) {
+        Attributes device = isName(name) ? findOrNull(name) : null;
+        List<String> users = device == null ? List.of() : users(device.inode());
+        if (!users.isEmpty()) {
+            throw new FsException(Errno.EBUSY, name + " is in use by " + String.join(", ", users));
+        }
+    }
+
     /** The hosts that use a device, as {@code keelfs status} names them. */
     public List<String> users(InodeId device) {
         return DeviceLock.holders(parts, device).stream()
@@ -211,7 +220,8 @@ public final class BlockDevices {
             Attributes now = find(name);
             if (!now.inode().equals(device.inode())
                     || now.isSharedDevice() != device.isSharedDevice()) {
-                throw new FsException(Errno.EBUSY, name + " was replaced, or has changed its mode");
+                throw new FsException(
+                        Errno.ESTALE, name + " was replaced, or has changed its mode");
             }
             return lock;
         } catch (FsException e) {
@@ -221,17 +231,22 @@ public final class BlockDevices {
     }
 
     private Attributes find(String name) {
+        Attributes device = findOrNull(name);
+        if (device == null) {
+            throw new FsException(
+                    Errno.ENOENT, "there is no device " + name + " (see keelfs block list)");
+        }
+        return device;
+    }
+
+    private @Nullable Attributes findOrNull(String name) {
         Name entry = entry(name);
         Attributes directory = lookup(InodeId.ROOT, Name.of(DIRECTORY));
         Attributes device =
                 directory == null || !directory.isDirectory()
                         ? null
                         : lookup(directory.inode(), entry);
-        if (device == null || !device.isRegular()) {
-            throw new FsException(
-                    Errno.ENOENT, "there is no device " + name + " (see keelfs block list)");
-        }
-        return device;
+        return device == null || !device.isRegular() ? null : device;
     }
 
     /** Makes the directory if need be. */

@@ -15,6 +15,7 @@ import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.BlockDevice;
+import org.keelfs.client.api.BlockDevice.Extent;
 import org.keelfs.client.data.ChunkKeys;
 import org.keelfs.client.quorum.SharedIo;
 import org.keelfs.crypto.SectorCipher;
@@ -239,7 +240,7 @@ final class SharedDevice implements BlockDevice, Attachment {
             lock = relock.get();
             lost.close();
         } catch (FsException e) {
-            if (e.errno() != Errno.EIO) {
+            if (e.errno() != Errno.EIO && e.errno() != Errno.EBUSY) {
                 throw e;
             }
             LOG.warn("The device is not locked again yet: {}", e.getMessage());

@@ -366,14 +366,15 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     @Override
     public void punch(InodeId inode, long from, long to) {
-        pinned(inode, file -> eraser.punch(file, from, to, deadline()));
+        pinned(inode, file -> eraser.punch(file, from, to, true, deadline()));
     }
 
     @Override
     public void trim(InodeId inode, long from, long to) {
         // Erase the whole last sector: a truncation may have dropped its unsent zeros.
         long end = RunSplitter.sectorEnd(to) << RunSplitter.SECTOR_SHIFT;
-        pinned(inode, file -> eraser.punch(file, from, end, deadline()));
+        // tar(1) would take the file for a hole if uncounted sectors were subtracted.
+        pinned(inode, file -> eraser.punch(file, from, end, false, deadline()));
     }
 
     @Override

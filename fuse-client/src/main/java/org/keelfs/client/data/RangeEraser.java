@@ -68,8 +68,12 @@ final class RangeEraser {
         }
     }
 
-    /** See {@link FileData#punch}. */
-    void punch(FilePages file, long from, long to, long deadlineNs) {
+    /**
+     * See {@link FileData#punch}.
+     *
+     * @param counted whether the inode's count of sectors includes those of the range
+     */
+    void punch(FilePages file, long from, long to, boolean counted, long deadlineNs) {
         if (from >= to) {
             return;
         }
@@ -87,7 +91,7 @@ final class RangeEraser {
         }
         if (firstWhole < wholeEnd) {
             drop(file, firstWhole, wholeEnd, deadlineNs);
-            trim(file, firstWhole, wholeEnd, deadlineNs);
+            trim(file, firstWhole, wholeEnd, counted, deadlineNs);
             drop(file, firstWhole, wholeEnd, deadlineNs);
             resetStream(file);
         }
@@ -170,14 +174,14 @@ final class RangeEraser {
     }
 
     /** Makes holes of whole sectors in existing chunks. */
-    private void trim(FilePages file, long from, long end, long deadlineNs) {
+    private void trim(FilePages file, long from, long end, boolean counted, long deadlineNs) {
         ChunkMap.Runs runs = chunks.runs(file.inode, from, end, deadlineNs);
         for (List<ChunkRun> some = runs.next(); !some.isEmpty(); some = runs.next()) {
-            trimSome(file, some, deadlineNs);
+            trimSome(file, some, counted, deadlineNs);
         }
     }
 
-    private void trimSome(FilePages file, List<ChunkRun> runs, long deadlineNs) {
+    private void trimSome(FilePages file, List<ChunkRun> runs, boolean counted, long deadlineNs) {
         List<ChunkRun> left = runs;
         while (!left.isEmpty()) {
             List<Want> wants =
@@ -198,7 +202,7 @@ final class RangeEraser {
                     written.add(left.get(i));
                 }
             }
-            left = gather(file, writes, written, deadlineNs);
+            left = gather(file, writes, written, counted, deadlineNs);
         }
     }
 
@@ -207,12 +211,13 @@ final class RangeEraser {
             FilePages file,
             List<CompletableFuture<Integer>> writes,
             List<ChunkRun> runs,
+            boolean counted,
             long deadlineNs) {
         var again = new ArrayList<ChunkRun>();
         for (int i = 0; i < writes.size(); i++) {
             try {
                 int delta = parts.waits().await(writes.get(i), deadlineNs, "trim of " + file.inode);
-                addDelta(file, delta);
+                addDelta(file, counted ? delta : 0);
             } catch (FsException e) {
                 if (!(e.getCause() instanceof StaleChunkException)) {
                     throw e;

@@ -575,4 +575,14 @@ class BufferedFileDataTest {
                         });
         cluster.capabilityMs = 60_000;
     }
+
+    /** A writer that died has stored sectors behind the size, which the server never counted. */
+    @Test
+    void aTrimBehindTheEndTakesNoSectorsFromTheCount() {
+        write(0, random(1, 4_096), 0);
+        data.flush(FILE);
+        data.tellAllocatedDelta(FILE, _ -> {});
+        data.trim(FILE, 0, 4_096);
+        assertEquals(0, data.unreportedSectors(FILE));
+    }
 }

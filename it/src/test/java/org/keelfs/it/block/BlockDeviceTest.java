@@ -104,6 +104,9 @@ final class BlockDeviceTest {
             assertRefused(Errno.EBUSY, "host-a", () -> b.devices().remove("one"));
             assertRefused(Errno.EBUSY, "host-a", () -> b.devices().setShared("one", true));
             assertRefused(Errno.EBUSY, "host-a", () -> b.devices().resize("one", SECTOR, true));
+            assertEquals(
+                    ExitCode.IN_USE,
+                    cluster.admin("put", "/dev/null", "block-devices/one").exitCode());
             b.devices().snapshot("one", "one-then");
             b.devices().resize("one", 2 << 20, false);
             write(held.device(), 3, 8);
