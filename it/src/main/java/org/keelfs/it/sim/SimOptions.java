@@ -31,6 +31,9 @@ public final class SimOptions {
     /** The first client is no host of the device, but a mount: it reads, and takes snapshots. */
     public boolean mounted;
 
+    /** Chance that an interrupt ends a host's operation after a failed round (EINTR). */
+    public int interruptPercent;
+
     /** Network: chances per message. */
     public int lossPercent;
 
@@ -131,6 +134,7 @@ public final class SimOptions {
             o.chunks = 1 + random.nextInt(2);
             o.mounted = random.nextInt(3) > 0;
             o.clients += o.mounted ? 1 : 0;
+            o.interruptPercent = sometimes(random, 100);
         }
         return o;
     }

@@ -17,8 +17,8 @@ import org.keelfs.register.StaleEpoch;
 import org.keelfs.register.WriteOutcome;
 
 /**
- * One chunk of a shared device at one of its hosts (R8). A host has no lease and no cache. It never
- * gives an operation up, and keeps the chunk whatever happens to its session.
+ * One chunk of a shared device at one of its hosts (R8). A host has no lease and no cache. Only an
+ * interrupt ends an operation early. The host keeps the chunk whatever happens to its session.
  */
 final class SimSharedChunk {
     private static final long ASK_AGAIN_NS = 8_000;
@@ -217,6 +217,10 @@ final class SimSharedChunk {
         if (ends || stale) {
             kept = held.equals(kept) ? null : kept;
         }
-        begin(operation);
+        if (!cluster.healed() && cluster.scheduler.chance(cluster.options.interruptPercent)) {
+            client.end(operation);
+        } else {
+            begin(operation);
+        }
     }
 }

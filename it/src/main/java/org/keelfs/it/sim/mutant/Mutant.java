@@ -51,6 +51,7 @@ public enum Mutant {
             o -> {
                 shared(o);
                 o.deadlineNs = 30_000;
+                o.interruptPercent = 100; // The next write meets a value in doubt.
             }),
     HINT_KEPT_OVER_A_WRITER(ServerMutants.HintOutlivesWriter::new, Mutant::losses),
     HANDED_OVER_WITH_A_REPLICA_THAT_MISSED(
