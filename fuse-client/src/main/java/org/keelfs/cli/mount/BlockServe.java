@@ -52,7 +52,13 @@ final class BlockServe implements Callable<Integer> {
         // A wrong path must not take the device from other hosts, even for a moment.
         NbdServer.checkPath(socket);
         MountCommand.openAllJars();
-        try (VolumeSession session = options.open("block device " + name);
+        try (VolumeSession session =
+                        options.open(
+                                "block device "
+                                        + name
+                                        + " (pid "
+                                        + ProcessHandle.current().pid()
+                                        + ")");
                 Attachment attachment = session.devices().attach(name, isReadOnly)) {
             serve(attachment);
         }
