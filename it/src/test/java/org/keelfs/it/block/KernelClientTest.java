@@ -41,8 +41,8 @@ final class KernelClientTest {
             mkfs.ext4 -q /dev/nbd0
             mkdir /run/disk; mount /dev/nbd0 /run/disk
             cp -r files /run/disk/first; sync -f /run/disk
-            touch is-writing
             until [ -e node-is-dead ]; do
+                touch is-writing
                 rm -rf /run/disk/meanwhile; cp -r files /run/disk/meanwhile; sync -f /run/disk
             done
             cp -r files /run/disk/last
