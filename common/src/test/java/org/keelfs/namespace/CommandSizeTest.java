@@ -127,6 +127,7 @@ class CommandSizeTest extends NamespaceFixture {
                         new RemoveXattrCommand(written, Name.of("user.a")),
                         new WriteBackCommand(written, 2 * SIZE, 7, 7, 9, true, 0),
                         new CloneCommand(written, target, 0, 5, 1, 0, 0, true),
+                        new SetSharedCommand(cut, true, 1),
                         new PinCommand(written, true),
                         new PinCommand(open, false),
                         unlink(root, "removed"),

@@ -53,7 +53,7 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
     private boolean isEnding;
 
     /** The calls of connections that had ended when the handshake of this one did. */
-    private CompletableFuture<?> predecessors = CompletableFuture.completedFuture(true);
+    private final CompletableFuture<Boolean> predecessors = new CompletableFuture<>();
 
     private record Incoming(NbdRequest request, ByteBuf buffer) {}
 
@@ -172,7 +172,7 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         var _ = channel.writeAndFlush(replies);
         if (phase == NbdHandshake.Phase.TRANSMISSION) {
             transmission = negotiation.transmission();
-            predecessors = closedCalls.get();
+            var _ = closedCalls.get().thenRun(() -> predecessors.complete(true));
         } else if (phase == NbdHandshake.Phase.CLOSE) {
             finish();
         }
@@ -233,9 +233,9 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
 
     private void start(NbdTransmission terms, NbdRequest request, ByteBuf buffer) {
         inFlight++;
-        CompletableFuture<?> earlier = predecessors;
+
         calls.start(
-                () -> terms.answer(request, buffer, earlier),
+                () -> terms.answer(request, buffer, predecessors),
                 hasReply -> channel.eventLoop().execute(() -> reply(buffer, hasReply)));
     }
 
