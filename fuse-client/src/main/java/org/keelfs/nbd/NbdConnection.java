@@ -78,8 +78,8 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
         return ended;
     }
 
-    /** Completes when the calls have ended that a closed connection has left. */
-    CompletableFuture<Boolean> leftCalls() {
+    /** Completes when the calls of a closed connection have ended; at once for an open one. */
+    CompletableFuture<Boolean> closedCalls() {
         return isEnding ? calls.idle() : CompletableFuture.completedFuture(true);
     }
 
@@ -233,7 +233,6 @@ final class NbdConnection extends ChannelInboundHandlerAdapter {
 
     private void start(NbdTransmission terms, NbdRequest request, ByteBuf buffer) {
         inFlight++;
-
         calls.start(
                 () -> terms.answer(request, buffer, predecessors),
                 hasReply -> channel.eventLoop().execute(() -> reply(buffer, hasReply)));

@@ -179,7 +179,7 @@ public final class NbdServer implements AutoCloseable {
     }
 
     private void accept(Channel channel) {
-        var connection = new NbdConnection(channel, export, budget, executor, this::leftCalls);
+        var connection = new NbdConnection(channel, export, budget, executor, this::closedCalls);
         channel.pipeline()
                 .addLast(new FlushConsolidationHandler(REPLIES_PER_WRITE_MAX, true), connection);
         connections.add(connection);
@@ -194,10 +194,10 @@ public final class NbdServer implements AutoCloseable {
                                 });
     }
 
-    private CompletableFuture<?> leftCalls() {
+    private CompletableFuture<?> closedCalls() {
         return CompletableFuture.allOf(
                 connections.stream()
-                        .map(NbdConnection::leftCalls)
+                        .map(NbdConnection::closedCalls)
                         .toArray(CompletableFuture<?>[]::new));
     }
 

@@ -9,7 +9,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Tables;
 
-/** What the checks of a run need to know about the file, from the tables and the nodes. */
+/** The state of the file in the tables and at the nodes, for the checks of a run. */
 record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
     long version() {
         var row = tables.inode(file);

@@ -3,7 +3,7 @@ package org.keelfs.it.sim;
 import java.util.List;
 import java.util.TreeMap;
 
-/** What a mount does with a shared device beyond the reads of any file: a cache, and snapshots. */
+/** The read cache and the snapshots of a mount on a shared device. */
 final class SimDeviceMount {
     private final SimClient client;
     private final SimCluster cluster;

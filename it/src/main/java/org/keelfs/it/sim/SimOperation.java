@@ -46,7 +46,7 @@ final class SimOperation {
     /** Position of its chunk. Only hosts of a device use another one than the first. */
     int chunk;
 
-    /** What a host has sent of this write so far. */
+    /** The value that a host has sent for this write. */
     @Nullable ValueRun sent;
 
     /** A host's trim has met a chunk. A trim creates none. */

@@ -38,7 +38,7 @@ public final class CapabilityIssuer {
         return keys.keysFor(node, serverTimeMs);
     }
 
-    /** Lifetime of the capabilities of a chunk. A shared device must outlast a dead server. */
+    /** Lifetime of a session's capabilities. A shared device must outlast a dead server. */
     public long lifeMs(ChunkRow row) {
         return row.isShared() ? CapabilityKeys.PERIOD_MS : lifeMs;
     }
@@ -66,7 +66,7 @@ public final class CapabilityIssuer {
                         .setCreatedEpoch(row.epoch() == row.createdEpoch() ? row.epoch() : 0)
                         .setEpoch(row.epoch())
                         .setRights(rights)
-                        .setExpiresMs(serverTimeMs() + lifeMs(row));
+                        .setExpiresMs(serverTimeMs() + (session == 0 ? lifeMs : lifeMs(row)));
         row.replicas().nodes().forEach(node -> capability.addMembers(node.value()));
         if (hint != null) {
             capability.setHint(encode(hint));
