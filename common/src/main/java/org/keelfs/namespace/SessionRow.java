@@ -1,6 +1,7 @@
 package org.keelfs.namespace;
 
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 
 /**
  * A mount's session.
@@ -16,6 +17,7 @@ import org.keelfs.model.SessionId;
  * @param pool inode numbers that the session may give to new inodes
  * @param leaseTermMs the term that the mount learned with this session. Every later server waits
  *     for this term, whatever its own setting is.
+ * @param rights its role, and the ids that it may speak for
  */
 public record SessionRow(
         SessionId id,
@@ -26,7 +28,8 @@ public record SessionRow(
         long answeredSequence,
         long acknowledgedSequence,
         InodePool pool,
-        int leaseTermMs) {
+        int leaseTermMs,
+        SessionRights rights) {
     /** State of a session. It only moves forward. */
     public enum State {
         /** The session may submit commands and hold leases. */
@@ -39,7 +42,17 @@ public record SessionRow(
 
     /** An open session without an identity, which commands do not read. */
     public static SessionRow open(SessionId id, int volume, InodePool pool) {
-        return new SessionRow(id, new byte[0], volume, State.OPEN, new byte[0], 0, 0, pool, 0);
+        return new SessionRow(
+                id,
+                new byte[0],
+                volume,
+                State.OPEN,
+                new byte[0],
+                0,
+                0,
+                pool,
+                0,
+                SessionRights.ROOT);
     }
 
     public SessionRow withState(State newState) {
@@ -64,6 +77,7 @@ public record SessionRow(
                 answered,
                 acknowledged,
                 newPool,
-                leaseTermMs);
+                leaseTermMs,
+                rights);
     }
 }

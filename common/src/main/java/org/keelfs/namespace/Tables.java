@@ -14,6 +14,15 @@ public interface Tables extends NamespaceTables {
     /** Inodes with an id greater than this, at most {@code limit}. */
     List<InodeRow> inodesAfter(InodeId id, int limit);
 
+    /**
+     * The names of an inode, at most {@code limit}. A root directory and a file of O_TMPFILE have
+     * none.
+     */
+    List<LinkRow> links(InodeId inode, int limit);
+
+    /** The entry at this position of a directory, or null. */
+    @Nullable EntryRow entryAt(InodeId directory, long position);
+
     /** Removals of inodes greater than this, at most {@code limit}. */
     List<RemovalRow> removalsAfter(InodeId inode, int limit);
 

@@ -15,7 +15,9 @@ public enum Family {
     SESSION,
     REPLY,
     CLUSTER,
-    REMOVAL;
+    REMOVAL,
+    LINK,
+    AUDIT;
 
     public byte[] columnFamilyName() {
         return name().toLowerCase(java.util.Locale.ROOT).getBytes(StandardCharsets.US_ASCII);

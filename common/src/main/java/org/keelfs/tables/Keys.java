@@ -15,6 +15,7 @@ import org.keelfs.base.Invariant;
  * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
  *                               CLUSTER 8 name, 9 hash:32
  *                               CLUSTER 20, 21, 22 seconds:8
+ * LINK inode:8 and inode:8 directory:8 position:8
  * </pre>
  */
 final class Keys {

@@ -8,11 +8,14 @@ import java.util.List;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
+import org.keelfs.model.IdRanges;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EntryRow;
@@ -263,6 +266,7 @@ final class RowMessages {
                 .setAnsweredSequence(row.answeredSequence())
                 .setAcknowledgedSequence(row.acknowledgedSequence())
                 .setLeaseTermMs(row.leaseTermMs())
+                .setRights(message(row.rights()))
                 .setPool(
                         Rows.Session.InodePool.newBuilder()
                                 .setNext(row.pool().next())
@@ -292,7 +296,44 @@ final class RowMessages {
                 in.getAnsweredSequence(),
                 in.getAcknowledgedSequence(),
                 new InodePool(pool.getNext(), pool.getEnd(), pool.getSpare(), pool.getSpareEnd()),
-                in.getLeaseTermMs());
+                in.getLeaseTermMs(),
+                rights(in.getRights()));
+    }
+
+    static Rows.Rights message(SessionRights rights) {
+        var out =
+                Rows.Rights.newBuilder()
+                        .setRole(rights.role().ordinal())
+                        .addAllUids(message(rights.uids()))
+                        .addAllGids(message(rights.gids()));
+        Integer personGid = rights.personGid();
+        return (personGid == null ? out : out.setPersonGid(personGid)).build();
+    }
+
+    static SessionRights rights(Rows.Rights in) {
+        return new SessionRights(
+                VolumeRole.values()[in.getRole()],
+                ids(in.getUidsList()),
+                ids(in.getGidsList()),
+                in.hasPersonGid() ? in.getPersonGid() : null);
+    }
+
+    private static List<Rows.Rights.IdRange> message(IdRanges ids) {
+        return ids.ranges().stream()
+                .map(
+                        range ->
+                                Rows.Rights.IdRange.newBuilder()
+                                        .setFirst(range.first())
+                                        .setLast(range.last())
+                                        .build())
+                .toList();
+    }
+
+    private static IdRanges ids(List<Rows.Rights.IdRange> ranges) {
+        return new IdRanges(
+                ranges.stream()
+                        .map(range -> new IdRanges.Range(range.getFirst(), range.getLast()))
+                        .toList());
     }
 
     static byte[] encode(VolumeRow row) {

@@ -16,6 +16,7 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.LinkRow;
 import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.RemovalRow;
@@ -73,6 +74,7 @@ public final class StoredTables implements Tables {
     @Override
     public void deleteInode(InodeId id) {
         keys.delete(Family.INODE, Keys.of(id.value()));
+        new StoredLinks(keys).removeLast(id);
     }
 
     @Override
@@ -92,7 +94,24 @@ public final class StoredTables implements Tables {
     }
 
     @Override
+    public @Nullable EntryRow entryAt(InodeId directory, long position) {
+        byte[] value = keys.get(Family.POSITION, Keys.of(directory.value(), position));
+        return value == null ? null : RowMessages.entryByPosition(position, value);
+    }
+
+    @Override
+    public List<LinkRow> links(InodeId inode, int limit) {
+        return new StoredLinks(keys).of(inode, limit);
+    }
+
+    @Override
     public void putEntry(InodeId directory, EntryRow row) {
+        var links = new StoredLinks(keys);
+        EntryRow replaced = entry(directory, row.name());
+        if (replaced != null) {
+            links.remove(replaced.inode(), new LinkRow(directory, replaced.position()));
+        }
+        links.add(row.inode(), new LinkRow(directory, row.position()));
         keys.put(
                 Family.ENTRY,
                 Keys.of(directory.value(), row.name().bytes()),
@@ -105,6 +124,7 @@ public final class StoredTables implements Tables {
 
     @Override
     public void deleteEntry(InodeId directory, EntryRow row) {
+        new StoredLinks(keys).remove(row.inode(), new LinkRow(directory, row.position()));
         keys.delete(Family.ENTRY, Keys.of(directory.value(), row.name().bytes()));
         keys.delete(Family.POSITION, Keys.of(directory.value(), row.position()));
     }

@@ -153,7 +153,7 @@ class RowMessagesTest {
         }
         return switch (kind.getSimpleName()) {
             case "long" -> anyLong();
-            case "int" -> (int) anyLong();
+            case "int", "Integer" -> (int) anyLong();
             case "boolean" -> random.nextBoolean();
             case "byte[]" -> anyBytes();
             case "String" -> random.nextInt(4) == 0 ? "" : "zażółć" + anyLong();

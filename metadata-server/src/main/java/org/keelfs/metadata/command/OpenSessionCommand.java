@@ -4,6 +4,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.SessionRow;
@@ -18,8 +19,10 @@ import org.keelfs.namespace.VolumeRow;
  * @param mountId stable identity of the mount; not to be changed
  * @param certificate SHA-256 of role and name in the client's certificate; not to be changed
  * @param leaseTermMs for the whole life of the session
+ * @param rights for the whole life of the session
  */
-public record OpenSessionCommand(String volume, byte[] mountId, byte[] certificate, int leaseTermMs)
+public record OpenSessionCommand(
+        String volume, byte[] mountId, byte[] certificate, int leaseTermMs, SessionRights rights)
         implements MetadataCommand<OpenSessionCommand.NewSession> {
     /** The session and its volume. */
     public record NewSession(SessionRow session, VolumeRow volume) {}
@@ -38,7 +41,8 @@ public record OpenSessionCommand(String volume, byte[] mountId, byte[] certifica
                                 0,
                                 0,
                                 InodePool.EMPTY.refilled(tables).refilled(tables),
-                                leaseTermMs);
+                                leaseTermMs,
+                                rights);
                 tables.putSession(session);
                 return new NewSession(session, row);
             }

@@ -25,12 +25,14 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -215,7 +217,8 @@ public final class SessionService {
                         request.getVolume(),
                         request.getMountId().toByteArray(),
                         subject.toByteArray(),
-                        terms.leaseTermMs());
+                        terms.leaseTermMs(),
+                        SessionRights.ROOT);
         return log.submitSynced(command)
                 .whenCompleteAsync(
                         (_, failure) -> {
@@ -250,6 +253,7 @@ public final class SessionService {
                         .setRenewMs(terms.renewMs())
                         .setServerTimeMs(serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
+                        .setRights(RightsCodec.encode(opened.session().rights()))
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
                         .build());

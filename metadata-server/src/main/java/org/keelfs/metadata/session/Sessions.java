@@ -12,6 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcPeer;
@@ -52,6 +53,7 @@ public final class Sessions {
         private final int volume;
         private final byte[] mountId;
         private final ByteString subject;
+        private final SessionRights rights;
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity = new MountActivity();
 
@@ -59,6 +61,7 @@ public final class Sessions {
             id = row.id();
             volume = row.volume();
             mountId = row.mountId();
+            rights = row.rights();
             subject = ByteString.copyFrom(row.certificate());
         }
 
@@ -74,6 +77,10 @@ public final class Sessions {
         /** {@link RpcPeer#subject} of the mount. */
         public ByteString subject() {
             return subject;
+        }
+
+        public SessionRights rights() {
+            return rights;
         }
 
         /** The last report of the mount. */

@@ -81,6 +81,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
     /** About 10,000 rows. A search steps over these in a millisecond. */
     private static final long QUEUE_BUFFER_BYTES = 512 << 10;
 
+    private static final long ARENA_BLOCK_BYTES = 64 << 10;
     private static final int QUEUE_BUFFERS_MAX = 32;
     private static final int QUEUE_FILES_MAX = 200;
 
@@ -243,6 +244,11 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                 new ColumnFamilyOptions()
                         .setTableFormatConfig(format)
                         .setWriteBufferSize(budget.memtableBytes() / 2)
+
+                        // Each memtable takes a whole block at once. With the default size the
+                        // empty
+                        // memtables would use up the budget, and every write would start a flush.
+                        .setArenaBlockSize(ARENA_BLOCK_BYTES)
                         .setMaxWriteBufferNumber(3)
                         // Without a filter each read of a settled or absent row searches the
                         // memtable.

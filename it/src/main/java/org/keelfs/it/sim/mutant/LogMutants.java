@@ -167,7 +167,8 @@ final class LogMutants {
                     row.answeredSequence(),
                     row.acknowledgedSequence(),
                     row.pool(),
-                    termMs);
+                    termMs,
+                    row.rights());
         }
     }
 

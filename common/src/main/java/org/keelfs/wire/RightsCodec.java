@@ -1,0 +1,67 @@
+package org.keelfs.wire;
+
+import java.util.List;
+import org.keelfs.model.IdRanges;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.wire.proto.MetadataProto.IdRangeValue;
+import org.keelfs.wire.proto.MetadataProto.RightsValue;
+import org.keelfs.wire.proto.MetadataProto.RoleValue;
+
+/** Converts the rights of a session to their message and back. */
+public final class RightsCodec {
+    private RightsCodec() {}
+
+    public static RightsValue encode(SessionRights rights) {
+        var out =
+                RightsValue.newBuilder()
+                        .setRole(encode(rights.role()))
+                        .addAllUids(encode(rights.uids()))
+                        .addAllGids(encode(rights.gids()));
+        Integer personGid = rights.personGid();
+        return (personGid == null ? out : out.setPersonGid(personGid)).build();
+    }
+
+    public static SessionRights decode(RightsValue in) {
+        return new SessionRights(
+                decode(in.getRole()),
+                decode(in.getUidsList()),
+                decode(in.getGidsList()),
+                in.hasPersonGid() ? in.getPersonGid() : null);
+    }
+
+    public static RoleValue encode(VolumeRole role) {
+        return switch (role) {
+            case READER -> RoleValue.ROLE_READER;
+            case WRITER -> RoleValue.ROLE_WRITER;
+            case ROOT -> RoleValue.ROLE_ROOT;
+        };
+    }
+
+    /** An unknown role counts as the weakest one. */
+    public static VolumeRole decode(RoleValue role) {
+        return switch (role) {
+            case ROLE_READER, UNRECOGNIZED -> VolumeRole.READER;
+            case ROLE_WRITER -> VolumeRole.WRITER;
+            case ROLE_ROOT -> VolumeRole.ROOT;
+        };
+    }
+
+    public static List<IdRangeValue> encode(IdRanges ids) {
+        return ids.ranges().stream()
+                .map(
+                        range ->
+                                IdRangeValue.newBuilder()
+                                        .setFirst(range.first())
+                                        .setLast(range.last())
+                                        .build())
+                .toList();
+    }
+
+    public static IdRanges decode(List<IdRangeValue> ranges) {
+        return new IdRanges(
+                ranges.stream()
+                        .map(range -> new IdRanges.Range(range.getFirst(), range.getLast()))
+                        .toList());
+    }
+}
