@@ -3,7 +3,9 @@ package org.keelfs.namespace;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -14,9 +16,9 @@ import org.keelfs.model.Name;
  * A POSIX access control list (acl(5)). Immutable. The entries are in the order of Linux: owner,
  * users, owning group, groups, mask, others. The rules are those of fs/posix_acl.c.
  */
-final class Acl {
-    static final Name ACCESS = Name.of("system.posix_acl_access");
-    static final Name DEFAULT = Name.of("system.posix_acl_default");
+public final class Acl {
+    public static final Name ACCESS = Name.of("system.posix_acl_access");
+    public static final Name DEFAULT = Name.of("system.posix_acl_default");
 
     private static final int XATTR_VERSION = 2;
     private static final int HEADER_BYTES = 4;
@@ -48,7 +50,7 @@ final class Acl {
      * Decodes the value of the extended attribute. Null for a list without entries, which means no
      * list.
      */
-    static @Nullable Acl decode(byte[] value) {
+    public static @Nullable Acl decode(byte[] value) {
         if (value.length == 0) {
             return null;
         }
@@ -94,13 +96,49 @@ final class Acl {
         }
     }
 
-    byte[] encode() {
+    public byte[] encode() {
         ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + entries.size() * ENTRY_BYTES);
         out.order(ByteOrder.LITTLE_ENDIAN).putInt(XATTR_VERSION);
         for (AclEntry e : entries) {
             out.putShort((short) e.tag).putShort((short) e.permissions).putInt(e.id);
         }
         return out.array();
+    }
+
+    /** The same list with other ids of users and groups. */
+    public Acl withIds(IntUnaryOperator users, IntUnaryOperator groups) {
+        return sorted(
+                entries.stream()
+                        .map(
+                                e ->
+                                        switch (e.tag) {
+                                            case USER ->
+                                                    new AclEntry(
+                                                            e.tag,
+                                                            e.permissions,
+                                                            users.applyAsInt(e.id));
+                                            case GROUP ->
+                                                    new AclEntry(
+                                                            e.tag,
+                                                            e.permissions,
+                                                            groups.applyAsInt(e.id));
+                                            default -> e;
+                                        })
+                        .toList());
+    }
+
+    private static Acl sorted(List<AclEntry> entries) {
+        return new Acl(
+                entries.stream()
+                        .sorted(
+                                Comparator.comparingInt(AclEntry::tag)
+                                        .thenComparing(AclEntry::id, Integer::compareUnsigned))
+                        .toList());
+    }
+
+    /** Whether each entry has all rights of the mask. */
+    public boolean allowsEverybody(int mask) {
+        return entries.stream().allMatch(e -> (e.permissions & mask) == mask);
     }
 
     /** Whether permission bits can say the same. */

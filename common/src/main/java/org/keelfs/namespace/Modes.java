@@ -1,7 +1,7 @@
 package org.keelfs.namespace;
 
 /** Names for the permission bits of st_mode and the masks of access(2). */
-final class Modes {
+public final class Modes {
     static final int SETUID = 04000;
     static final int SETGID = 02000;
     static final int STICKY = 01000;
@@ -10,13 +10,13 @@ final class Modes {
     static final int PERMISSIONS = 0777;
 
     /** R_OK. */
-    static final int READ = 4;
+    public static final int READ = 4;
 
     /** W_OK. */
-    static final int WRITE = 2;
+    public static final int WRITE = 2;
 
     /** X_OK. For a directory: the right to look up names. */
-    static final int EXECUTE = 1;
+    public static final int EXECUTE = 1;
 
     private Modes() {}
 }

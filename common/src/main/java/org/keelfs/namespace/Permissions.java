@@ -1,5 +1,7 @@
 package org.keelfs.namespace;
 
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
@@ -44,17 +46,42 @@ public final class Permissions {
         return caller.has(LinuxCapability.DAC_OVERRIDE) && (!runs || (inode.mode() & 0111) != 0);
     }
 
+    /**
+     * The same for a mount, which has no tables.
+     *
+     * @param list gives the value of the access control list, or null. Called only if the list
+     *     decides
+     */
+    public static boolean allows(
+            Attributes inode, Supplier<byte @Nullable []> list, Caller caller, int mask) {
+        Supplier<@Nullable Acl> decoded =
+                () -> {
+                    byte[] value = list.get();
+                    return value == null ? null : Acl.decode(value);
+                };
+        return overrides(inode, caller, mask) || allowsByMode(inode, decoded, caller, mask);
+    }
+
     private static boolean allowsByMode(
             NamespaceTables tables, InodeRow inode, Caller caller, int mask) {
-        int mode = inode.attributes().mode();
-        if (caller.uid() == inode.attributes().uid()) {
+        return allowsByMode(
+                inode.attributes(),
+                () -> inode.hasXattrBit(InodeRow.ACCESS_ACL) ? accessAcl(tables, inode) : null,
+                caller,
+                mask);
+    }
+
+    private static boolean allowsByMode(
+            Attributes inode, Supplier<@Nullable Acl> list, Caller caller, int mask) {
+        int mode = inode.mode();
+        if (caller.uid() == inode.uid()) {
             return (mode >> 6 & mask) == mask;
         }
-        if (inode.hasXattrBit(InodeRow.ACCESS_ACL) && (mode & 0070) != 0) {
-            return accessAcl(tables, inode).allows(caller, inode.attributes().gid(), mask);
+        Acl acl = (mode & 0070) == 0 ? null : list.get();
+        if (acl != null) {
+            return acl.allows(caller, inode.gid(), mask);
         }
-        boolean inGroup = caller.isInGroup(inode.attributes().gid());
-        return ((inGroup ? mode >> 3 : mode) & mask) == mask;
+        return ((caller.isInGroup(inode.gid()) ? mode >> 3 : mode) & mask) == mask;
     }
 
     static Acl accessAcl(NamespaceTables tables, InodeRow inode) {

@@ -48,7 +48,12 @@ public final class Xattrs {
 
     private Xattrs() {}
 
-    static boolean isAcl(Name name) {
+    /** Whether reading this attribute needs the right to read the file. */
+    public static boolean isOfUsers(Name name) {
+        return Namespace.USER.holds(name);
+    }
+
+    public static boolean isAcl(Name name) {
         return name.equals(Acl.ACCESS) || name.equals(Acl.DEFAULT);
     }
 

@@ -186,12 +186,8 @@ final class VolumeFiles {
             files.unlink(call, parent, temporary);
             throw e;
         }
-        Opened directory = files.openDirectory(call, parent, O_RDONLY);
-        try {
-            files.fsyncDirectory(call, parent, directory.handle(), false);
-        } finally {
-            files.releaseDirectory(call, parent, directory.handle());
-        }
+        // Without a handle: the user may lack the right to read the directory.
+        files.fsyncDirectory(call, parent, 0, false);
     }
 
     /** Leaves out blocks of zeros: the holes of a sparse file take no space in the volume. */

@@ -69,7 +69,7 @@ public final class ExitCode {
                     switch (e.errno()) {
                         case EINVAL, EISDIR, ENAMETOOLONG, ENOTDIR -> USAGE;
                         case ENOENT -> NOT_FOUND;
-                        case EACCES, EPERM, EKEYREJECTED -> REFUSED;
+                        case EACCES, EPERM, EROFS, EKEYREJECTED -> REFUSED;
                         case EBUSY, EEXIST -> IN_USE;
                         case ETIMEDOUT -> UNREACHABLE;
                         default -> FAILURE;

@@ -55,6 +55,17 @@ public record AttributeChange(
                 && atimeNs == null;
     }
 
+    /** The same change, which also clears setuid and setgid. */
+    public AttributeChange killingSuidGid() {
+        return new AttributeChange(mode, uid, gid, size, atimeNs, mtimeNs, ctimeNs, handle, true);
+    }
+
+    /** The same change with another owner and group. */
+    public AttributeChange withOwner(@Nullable Integer newUid, @Nullable Integer newGid) {
+        return new AttributeChange(
+                mode, newUid, newGid, size, atimeNs, mtimeNs, ctimeNs, handle, killSuidGid);
+    }
+
     public boolean isEmpty() {
         return mode == null
                 && uid == null

@@ -35,6 +35,11 @@ public record Call(Caller caller, int pid, int umask, boolean mayBlock) {
         }
     }
 
+    /** The same call of another caller. */
+    public Call as(Caller other) {
+        return new Call(other, pid, umask, mayBlock);
+    }
+
     /** Whether to clear setuid and setgid, in calls where the kernel does not say this. */
     public boolean mustKillSuidGid() {
         return !caller.has(LinuxCapability.FSETID);

@@ -2,9 +2,12 @@ package org.keelfs.client.api;
 
 import java.nio.ByteBuffer;
 import java.util.List;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
 
 /**
  * POSIX operations on inodes, as every adapter calls them. Knows no FUSE. Any thread may call them
@@ -15,7 +18,8 @@ import org.keelfs.model.Name;
  * WouldBlock} ({@link Call}). Byte arguments are read or filled within the call.
  *
  * <p>For the kernel adapter, the kernel checks permissions by mode bits (default_permissions).
- * Commands check them again when they change the namespace.
+ * Commands check them again when they change the namespace. The kernel does not know the rights of
+ * a limited session, so the file system checks these itself.
  */
 public interface FileSystem {
     /** Also looks up "." and ".." (export by handle). */
@@ -166,4 +170,18 @@ public interface FileSystem {
             long targetHandle,
             long targetOffset,
             long length);
+
+    /**
+     * access(2) and chdir(2). The kernel asks only on a mount without default_permissions.
+     *
+     * @param mask R_OK 4, W_OK 2, X_OK 1
+     */
+    default void access(Call call, InodeId inode, int mask) {
+        throw new FsException(Errno.ENOSYS);
+    }
+
+    /** The rights of the present session. A later session may have other rights. Never waits. */
+    default SessionRights rights() {
+        return SessionRights.ROOT;
+    }
 }

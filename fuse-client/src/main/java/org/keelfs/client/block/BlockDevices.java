@@ -12,11 +12,12 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.OpenFlags;
-import org.keelfs.client.vfs.Vfs;
+import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.Modes;
 
 /**
  * The block devices of a volume: the regular files in its directory {@value #DIRECTORY}. Changes
@@ -32,7 +33,7 @@ public final class BlockDevices {
     private static final int DEVICE_MODE = 0600;
 
     private final BlockParts parts;
-    private final Vfs files;
+    private final CheckedFileSystem files;
     private final Call call;
 
     /**
@@ -195,7 +196,10 @@ public final class BlockDevices {
     /** The same for a few requests: a shared device opens only the chunks that they need. */
     public Attachment open(String name, boolean readOnly) {
         Attributes device = find(name);
-        if (device.isSharedDevice()) {
+        // A SHARED epoch lets each host write. A user who may only read gets the device as a plain
+        // file.
+        if (device.isSharedDevice() && (!readOnly || files.mayWrite(call, device.inode()))) {
+            files.access(call, device.inode(), Modes.READ | Modes.WRITE);
             Supplier<DeviceLock> lock =
                     () -> lock(name, device, OpenFlags.READ_ONLY, FileLock.Type.SHARED);
             return new SharedDevice(parts, lock.get(), lock);
@@ -281,12 +285,7 @@ public final class BlockDevices {
     }
 
     private void sync() {
-        long handle = files.openDirectory(call, InodeId.ROOT, OpenFlags.READ_ONLY).handle();
-        try {
-            files.fsyncDirectory(call, InodeId.ROOT, handle, false);
-        } finally {
-            files.releaseDirectory(call, InodeId.ROOT, handle);
-        }
+        files.fsyncDirectory(call, InodeId.ROOT, 0, false);
     }
 
     /** Whether a file of this name can be a device. */

@@ -4,7 +4,7 @@ import java.util.concurrent.Executor;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.client.vfs.Vfs;
+import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.crypto.MasterKey;
 
 /**
@@ -13,7 +13,7 @@ import org.keelfs.crypto.MasterKey;
  * @param workers runs tasks that wait, each on a thread of its own
  */
 public record BlockParts(
-        Vfs files,
+        CheckedFileSystem files,
         MetadataSession session,
         FileLocks locks,
         ChunkIo io,

@@ -137,6 +137,9 @@ public final class DirectoryDelegation {
     }
 
     private boolean takeOver(Call call, InodeId directory) {
+        if (directories.isKnownRefused(call, directory)) {
+            return false;
+        }
         try {
             directories.own(call, directory);
             return true;

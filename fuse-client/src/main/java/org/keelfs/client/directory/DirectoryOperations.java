@@ -31,6 +31,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Modes;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryReply;
 import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
@@ -312,6 +313,11 @@ public final class DirectoryOperations {
                 && inode != null
                 && inode.xattrs() != null
                 && leases.covers(directory, LeaseMode.WRITE);
+    }
+
+    /** Whether the server would refuse the WRITE lease of this directory. Never waits. */
+    boolean isKnownRefused(Call call, InodeId directory) {
+        return reader.isKnownRefused(call, directory, Modes.READ | Modes.WRITE | Modes.EXECUTE);
     }
 
     /** Gets the WRITE lease of a directory, and reads its ACLs and names. */

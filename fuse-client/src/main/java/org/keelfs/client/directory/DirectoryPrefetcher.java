@@ -31,6 +31,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Modes;
 
 /**
  * Gets names, attributes, leases and the bytes of small files before a program asks for them. Many
@@ -40,6 +41,9 @@ import org.keelfs.model.Name;
 public final class DirectoryPrefetcher {
     /** Larger files are worth a round trip of their own. */
     private static final long FILE_BYTES_MAX = 64 << 10;
+
+    /** A prefetch lists a directory with attributes. */
+    private static final int LISTS = Modes.READ | Modes.EXECUTE;
 
     private final Leases leases;
     private final MetadataCache cache;
@@ -108,8 +112,8 @@ public final class DirectoryPrefetcher {
         PrefetchWindow window = file.directory.window(Need.BYTES);
         Use use = use(call, reads, file.parent);
         Batch batch = window.onUse(use, file.position(), file.directory.lastPosition());
-        if (batch != null) {
-            workers.execute(() -> fetchBytes(file, window, batch));
+        if (batch != null && !reader.isKnownRefused(call, file.parent, LISTS)) {
+            workers.execute(() -> fetchBytes(call, file, window, batch));
         }
     }
 
@@ -123,7 +127,7 @@ public final class DirectoryPrefetcher {
         Child known = directory.find(name);
         if (known != null) {
             onHit(use(call, lookups, parent), window, known);
-        } else if (!directory.isFull()) {
+        } else if (!directory.isFull() && !reader.isKnownRefused(call, parent, LISTS)) {
             call.beforeWait();
             Batch batch = window.onUnknownName(use(call, lookups, parent), directory.knownTo());
             if (batch != null) {
@@ -194,6 +198,9 @@ public final class DirectoryPrefetcher {
     }
 
     private void onMissedLease(Call call, Located file, Trail trail, LeaseMode mode) {
+        if (reader.isKnownRefused(call, file.parent, LISTS)) {
+            return;
+        }
         // First: a call that runs again on another thread must count once.
         call.beforeWait();
         var window = file.directory.window(mode == LeaseMode.WRITE ? Need.WRITE : Need.READ);
@@ -211,14 +218,15 @@ public final class DirectoryPrefetcher {
         try {
             window.onFetched(batch, listing.getAsLong());
         } catch (FsException e) {
-            // Another mount may have removed the directory. The program's own call will see that.
-            if (e.errno() != Errno.ESTALE) {
+            // Another mount may have removed or closed the directory. The program's own call will
+            // see that.
+            if (e.errno() != Errno.ESTALE && e.errno() != Errno.EACCES) {
                 throw e;
             }
         }
     }
 
-    private void fetchBytes(Located from, PrefetchWindow window, Batch batch) {
+    private void fetchBytes(Call call, Located from, PrefetchWindow window, Batch batch) {
         CachedDirectory directory = from.directory;
         List<Child> files = directory.following(batch.after(), batch.entries());
         boolean hasAllNames =
@@ -235,7 +243,14 @@ public final class DirectoryPrefetcher {
         }
         if (!files.isEmpty()) {
             window.onFetched(batch, files.getLast().position());
-            var _ = fetchBytes(files);
+            var _ =
+                    fetchBytes(
+                            files.stream()
+                                    .filter(
+                                            file ->
+                                                    !reader.isKnownRefused(
+                                                            call, file.inode(), Modes.READ))
+                                    .toList());
         }
     }
 

@@ -22,6 +22,8 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Permissions;
 import org.keelfs.wire.AttributesCodec;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeaseReply;
 import org.keelfs.wire.proto.MetadataProto.Attr;
@@ -100,6 +102,23 @@ public final class InodeReader {
     /** The cached inode while a lease covers it, else null. */
     public @Nullable CachedInode cached(InodeId inode) {
         return leases.covers(inode, LeaseMode.READ) ? cache.inode(inode) : null;
+    }
+
+    /**
+     * Whether the cached inode shows that the caller lacks a right which the server checks. A
+     * prefetch must not ask then: the audit log would count a refusal. Never waits.
+     *
+     * @param mask of access(2)
+     */
+    public boolean isKnownRefused(Call call, InodeId inode, int mask) {
+        CachedInode known = namespace.session().rights().isLimited() ? cached(inode) : null;
+        if (known == null) {
+            return false;
+        }
+        Map<Name, byte[]> xattrs = known.xattrs();
+        return xattrs == null
+                || !Permissions.allows(
+                        known.attributes(), () -> xattrs.get(Acl.ACCESS), call.caller(), mask);
     }
 
     /** The inode of ".." while a lease covers the directory, else null. */

@@ -19,6 +19,7 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.TransferProgress;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
@@ -68,6 +69,7 @@ public final class MetadataSession implements AutoCloseable {
     private final SideRenewal sideRenewal;
     private final SessionOpener opener;
     private final RetryPauses pauses = new RetryPauses();
+    private final Admission admission = new Admission();
     private final ScheduledExecutorService timer;
     private final Executor blocking;
     private final ReentrantLock opening = new ReentrantLock();
@@ -134,6 +136,23 @@ public final class MetadataSession implements AutoCloseable {
         return current().volume;
     }
 
+    public SessionRights rights() {
+        return current().rights;
+    }
+
+    /** Whether the server refuses this mount's certificate, or a new session. */
+    public boolean isRefused() {
+        return admission.error(term) != null;
+    }
+
+    /** Throws while {@link #isRefused}. */
+    public void requireAdmitted() {
+        FsException error = admission.error(term);
+        if (error != null) {
+            throw error;
+        }
+    }
+
     /** Nanoseconds for which leases may still be used, also if the host sleeps, or 0. */
     public long leasesLeftNs() {
         return Math.max(0, term.leftNs());
@@ -182,6 +201,7 @@ public final class MetadataSession implements AutoCloseable {
         long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
         RetryPauses.Series retries = pauses.begin();
         while (true) {
+            requireAdmitted();
             OpenSession in = current();
             // The next session must not end because the server does not know this one.
             long id = within == ANY_SESSION ? in.id : within;
@@ -351,13 +371,18 @@ public final class MetadataSession implements AutoCloseable {
         }
         try {
             OpenSession s = session;
-            if (closed || s == null || s.id != id) {
+            if (closed || s == null || s.id != id || admission.isPausing()) {
                 return;
             }
-            LOG.warn("Session {} is gone: caches are dropped, unsent bytes are lost", id);
+            if (!isRefused()) {
+                LOG.warn("Session {} is gone: caches are dropped, unsent bytes are lost", id);
+            }
             term.end();
             listener.onSessionLost();
             openNew();
+        } catch (FsException e) {
+            admission.onOpenFailed(e);
+            throw e;
         } finally {
             opening.unlock();
         }
@@ -369,6 +394,7 @@ public final class MetadataSession implements AutoCloseable {
             long askedNs = clock.sinceBootNs();
             OpenSessionReply reply = opener.open();
             session = new OpenSession(reply);
+            admission.onAdmitted();
             serverFull = reply.getDiskFull();
             noteServerTime(reply.getServerTimeMs());
             term.end();
@@ -441,6 +467,14 @@ public final class MetadataSession implements AutoCloseable {
 
     private void renew(OpenSession s) {
         try {
+            renewOrReopen(s);
+        } catch (FsException e) {
+            LOG.debug("Renewal failed: {}", e.getMessage());
+        }
+    }
+
+    private void renewOrReopen(OpenSession s) {
+        try {
             long askedNs = clock.sinceBootNs();
             RenewRequest request =
                     s.renewal(listener.writeBackProgress()).setReport(listener.report()).build();
@@ -449,6 +483,7 @@ public final class MetadataSession implements AutoCloseable {
                             rpc.call(RpcMethod.RENEW, request, RENEW_ATTEMPT_MS),
                             "metadata server, RENEW");
             RenewReply reply = Answers.decoded(raw, RenewReply.parser());
+            admission.onAdmitted();
             if (s.isExtendedBy(request, reply)) {
                 term.extend(askedNs, s.leaseTermMs);
             }
@@ -462,13 +497,11 @@ public final class MetadataSession implements AutoCloseable {
                 blocking.execute(() -> recover(s));
             }
         } catch (RpcException e) {
-            if (e.status() == RpcStatus.SESSION_GONE) {
-                onSessionGone(s.id);
-            } else {
-                LOG.debug("Renewal failed: {}", e.getMessage());
+            admission.onRenewalFailed(e, s.rights.isLimited());
+            if (e.status() != RpcStatus.SESSION_GONE) {
+                throw new FsException(Errno.EIO, String.valueOf(e.getMessage()));
             }
-        } catch (FsException e) {
-            LOG.debug("Renewal failed: {}", e.getMessage());
+            onSessionGone(s.id);
         }
     }
 

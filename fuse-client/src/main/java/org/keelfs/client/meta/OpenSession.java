@@ -2,7 +2,9 @@ package org.keelfs.client.meta;
 
 import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.InodePool;
+import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
@@ -16,6 +18,7 @@ import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 public final class OpenSession {
     final long id;
     final VolumeInfo volume;
+    final SessionRights rights;
     final long leaseTermMs;
     final long renewMs;
     public final CommandNumbers commands = new CommandNumbers();
@@ -35,6 +38,7 @@ public final class OpenSession {
     public OpenSession(OpenSessionReply reply) {
         id = reply.getSession();
         volume = reply.getVolume();
+        rights = reply.hasRights() ? RightsCodec.decode(reply.getRights()) : SessionRights.ROOT;
         leaseTermMs = reply.getLeaseTermMs();
         renewMs = reply.getRenewMs();
         incarnation = reply.getServerIncarnation();

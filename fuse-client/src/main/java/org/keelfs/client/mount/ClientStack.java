@@ -27,6 +27,7 @@ import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
@@ -43,6 +44,7 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.config.SecretFile;
 import org.keelfs.config.TlsFiles;
@@ -124,6 +126,7 @@ public final class ClientStack implements AutoCloseable {
     private final NodeConnections nodes;
     private final BufferedFileData data;
     private final Vfs vfs;
+    private final CheckedFileSystem checked;
     private final BlockParts blockParts;
     private final MountInspector inspector;
     private final Meters meters;
@@ -210,7 +213,8 @@ public final class ClientStack implements AutoCloseable {
                         config.accessRule(),
                         notifier,
                         kernel);
-        this.blockParts = new BlockParts(vfs, session, locks, io, master, blocking);
+        this.checked = new CheckedFileSystem(vfs, session);
+        this.blockParts = new BlockParts(checked, session, locks, io, master, blocking);
         serving = true;
     }
 
@@ -397,8 +401,8 @@ public final class ClientStack implements AutoCloseable {
         return new BlockDevices(blockParts, call);
     }
 
-    public Vfs fileSystem() {
-        return vfs;
+    public FileSystem fileSystem() {
+        return checked;
     }
 
     /** Passes events of the session on to the parts. */
@@ -492,7 +496,7 @@ public final class ClientStack implements AutoCloseable {
         var done = blocking.submit(() -> vfs.finalFlush().flushAll());
         int last = -1;
         int still = 0;
-        while (!done.isDone() && still < STUCK_S) {
+        while (!done.isDone() && still < STUCK_S && !session.isRefused()) {
             if (endsWithinASecond(done)) {
                 break;
             }

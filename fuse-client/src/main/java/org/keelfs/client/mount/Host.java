@@ -1,8 +1,10 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Objects;
 
 /** Tells which mounts share their process ids with this one. */
 final class Host {
@@ -28,6 +30,16 @@ final class Host {
         } catch (IOException e) {
             // Without /proc the number must differ from those of other mounts.
             return (int) ProcessHandle.current().pid() | Integer.MIN_VALUE;
+        }
+    }
+
+    /** The uid or gid of this process: that of its directory in proc(5). */
+    static int ownId(String attribute) {
+        try {
+            return (Integer)
+                    Objects.requireNonNull(Files.getAttribute(Path.of("/proc/self"), attribute));
+        } catch (IOException e) {
+            throw new UncheckedIOException("cannot tell who runs this", e);
         }
     }
 }

@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.rights.SwappedIds;
 import org.keelfs.fuse.FuseMount;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
@@ -68,7 +70,8 @@ public final class Mount {
                         MountOptions.MOVED_BYTES_MAX,
                         config.readAheadKb(),
                         config.locks(),
-                        List.of(config.stateDir().toAbsolutePath()));
+                        List.of(config.stateDir().toAbsolutePath()),
+                        true);
         FuseMount mount =
                 config.adapter().equals("jnr")
                         ? JnrMount.prepare(dir, options)
@@ -81,7 +84,7 @@ public final class Mount {
         Thread hook = new Thread(() -> stop(mount, stack, ended, stopping, code), "keelfs-stop");
         try {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
-            mount.start(stack.fileSystem(), stack.inspector());
+            mount.start(forKernel(stack.fileSystem(), mount), stack.inspector());
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateKeeper renews the certificate.
             DaemonProcess.onHangUp(() -> {});
@@ -101,6 +104,13 @@ public final class Mount {
             }
         }
         return code[0];
+    }
+
+    private static FileSystem forKernel(FileSystem files, FuseMount mount) {
+        return files.rights().isPerson()
+                ? new SwappedIds(
+                        files, Host.ownId("unix:uid"), Host.ownId("unix:gid"), mount.cache())
+                : files;
     }
 
     private static boolean removed(Thread hook) {

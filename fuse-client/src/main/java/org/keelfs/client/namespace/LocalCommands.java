@@ -1,12 +1,15 @@
 package org.keelfs.client.namespace;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
@@ -14,10 +17,12 @@ import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
+import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.wire.CommandCodec;
 
 /**
@@ -128,6 +133,17 @@ final class LocalCommands {
         return issued.command() instanceof SetAttributesCommand set && set.size() != null
                 ? set.inode()
                 : null;
+    }
+
+    /** Whether the server takes this command's caller from a limited session. */
+    static boolean isWithin(SessionRights rights, IssuedCommand issued) {
+        Caller caller = issued.caller();
+        return issued.command() instanceof WriteBackCommand
+                || issued.command() instanceof PinCommand
+                || (caller.capabilities() == 0
+                        && rights.hasUid(caller.uid())
+                        && rights.hasGid(caller.gid())
+                        && Arrays.stream(caller.groups()).allMatch(rights::hasGid));
     }
 
     /** The inode that a command creates, or null. */

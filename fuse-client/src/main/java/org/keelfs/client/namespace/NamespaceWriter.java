@@ -26,6 +26,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.CloneCommand;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.CommandQueue;
@@ -63,6 +64,9 @@ public final class NamespaceWriter {
 
     /** Longest time until the sender notices that a command is old enough. */
     private static final long LOOK_NS = 50_000_000;
+
+    /** Longest time until a waiting program notices that the server refuses this mount. */
+    private static final long ADMISSION_NS = 1_000_000_000;
 
     private final MetadataSession session;
     private final Clock clock;
@@ -175,7 +179,7 @@ public final class NamespaceWriter {
         }
         idle = false;
         try {
-            return queue.isFull() ? null : runLocally(commands, use);
+            return queue.isFull() || !areWithinRights(commands) ? null : runLocally(commands, use);
         } finally {
             idle = queue.isEmpty();
         }
@@ -184,6 +188,16 @@ public final class NamespaceWriter {
     /** The same for one command that creates nothing. */
     public @Nullable CommandOutcome tryLocal(IssuedCommand command) {
         return tryLocal(List.of(command), new AwaitedUse());
+    }
+
+    /**
+     * A call may have begun in an earlier session, with other rights. The server decides such a
+     * command.
+     */
+    private boolean areWithinRights(List<IssuedCommand> commands) {
+        SessionRights rights = session.rights();
+        return !rights.isLimited()
+                || commands.stream().allMatch(c -> LocalCommands.isWithin(rights, c));
     }
 
     private @Nullable CommandOutcome runLocally(List<IssuedCommand> commands, AwaitedUse use) {
@@ -428,12 +442,13 @@ public final class NamespaceWriter {
 
     @SuppressWarnings("WaitNotInLoop") // the loops are the callers'
     private void awaitMove(long deadlineNs) {
+        session.requireAdmitted();
         long leftNs = deadlines.leftNs(deadlineNs);
         if (leftNs <= 0) {
             throw new FsException(Errno.EIO, "the metadata server does not take the changes");
         }
         try {
-            TimeUnit.NANOSECONDS.timedWait(this, leftNs);
+            TimeUnit.NANOSECONDS.timedWait(this, Math.min(leftNs, ADMISSION_NS));
         } catch (InterruptedException e) {
             throw new FsException(Errno.EINTR, "interrupted");
         }

@@ -22,6 +22,7 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.CloneCommand;
+import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.SetSharedCommand;
 
 /**
@@ -92,7 +93,7 @@ final class CopyOperations {
         if (into != 0) {
             return copyBytes(call, range.first(chunkBytes - into));
         }
-        long cloned = clone(call, range);
+        long cloned = cloneIfAllowed(call, range);
         return cloned > 0 ? cloned : copyBytes(call, range);
     }
 
@@ -191,6 +192,18 @@ final class CopyOperations {
             copied += count;
         }
         return copied;
+    }
+
+    /** A limited session gets no WRITE lease on a source that it may only read. Returns 0 then. */
+    private long cloneIfAllowed(Call call, Range range) {
+        try {
+            return reader.isKnownRefused(call, range.source, Modes.WRITE) ? 0 : clone(call, range);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EACCES) {
+                throw e;
+            }
+            return 0;
+        }
     }
 
     /** Returns 0 when the bytes must be copied instead. */

@@ -94,6 +94,7 @@ public final class Vfs implements FileSystem {
     private final LeaseReturns leaseReturns;
     private final CommandSender sender;
     private final Executor notifier;
+    private final InodePermissions permissions;
 
     /**
      * @param session open
@@ -115,7 +116,14 @@ public final class Vfs implements FileSystem {
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
-        this.kernelNames = new KernelNames(leases::coveredNs, session::execute, kernel);
+        this.kernelNames =
+                new KernelNames(
+                        directory ->
+                                InodePermissions.mayKeepNames(session.rights(), cache, directory)
+                                        ? leases.coveredNs(directory)
+                                        : 0,
+                        session::execute,
+                        kernel);
         this.moved = new MovedFiles(latestLookups, kernel);
         this.states = new FileStates(leases.deadlines());
         this.leases = leases;
@@ -151,6 +159,8 @@ public final class Vfs implements FileSystem {
         this.removals =
                 new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
         this.xattrs = new XattrOperations(writer, cache, reader);
+        this.permissions =
+                new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
         this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, delegation);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
@@ -160,6 +170,10 @@ public final class Vfs implements FileSystem {
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
     public Runnable sender() {
         return sender;
+    }
+
+    public InodePermissions permissions() {
+        return permissions;
     }
 
     /** Returns the leases that the server recalls, or that the unmount ends. */

@@ -67,6 +67,10 @@ public final class JnrMount extends MountLife {
 
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
+        if (fileSystem.rights().isLimited() || fileSystem.rights().isPerson()) {
+            throw new MountException(
+                    "adapter jnr needs a host with the role root; use adapter=kernel");
+        }
         JnrOperations operations = operations(fileSystem);
         Thread.ofPlatform().daemon().name("fuse-jnr").start(() -> serve(operations));
         try {

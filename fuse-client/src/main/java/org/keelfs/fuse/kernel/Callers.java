@@ -2,10 +2,12 @@ package org.keelfs.fuse.kernel;
 
 import java.util.Arrays;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 import org.keelfs.client.api.Call;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Extension;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.InHeader;
 import org.keelfs.model.Caller;
+import org.keelfs.model.SessionRights;
 
 /**
  * Finds the caller of a request. Requests have no supplementary groups and capabilities, so these
@@ -27,8 +29,21 @@ final class Callers {
 
     private final ConcurrentHashMap<Integer, Known> byProcess = new ConcurrentHashMap<>();
 
-    /** For calls that need only the user. */
+    private final Supplier<SessionRights> rights;
+
+    Callers(Supplier<SessionRights> rights) {
+        this.rights = rights;
+    }
+
+    /**
+     * For calls that need only the user. A limited host checks these calls too, and needs the
+     * groups.
+     */
     Call plain(Exchange x, boolean mayBlock) {
+        SessionRights now = rights.get();
+        if (now.isLimited() && !now.isPerson()) {
+            return withCredentials(x, 0, mayBlock);
+        }
         return new Call(new Caller(x.uid(), x.gid(), NO_GROUPS), x.pid(), 0, mayBlock);
     }
 

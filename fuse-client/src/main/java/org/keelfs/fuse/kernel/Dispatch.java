@@ -14,6 +14,7 @@ import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.lease.KernelCache;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.AccessIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.BatchForgetIn;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CopyFileRange;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.CreateIn;
@@ -61,7 +62,7 @@ final class Dispatch {
     private final FileSystem fs;
     private final KernelCache kernel;
     private final Inspector inspector;
-    private final Callers callers = new Callers();
+    private final Callers callers;
     private final Ioctls ioctls;
     private final Negotiation negotiation;
     private final boolean mayKeepNames;
@@ -72,6 +73,7 @@ final class Dispatch {
         this.kernel = kernel;
         this.inspector = inspector;
         this.ioctls = new Ioctls(fs);
+        this.callers = new Callers(fs::rights);
         this.negotiation = negotiation;
         this.mayKeepNames = negotiation.mayKeepNames();
         this.mayKeepAbsences = negotiation.mayKeepAbsences(Negotiation.kernelRelease());
@@ -120,6 +122,7 @@ final class Dispatch {
             case Opcode.READDIRPLUS -> readdir(x, callers.plain(x, mayBlock), true);
             case Opcode.RELEASEDIR -> releasedir(x, callers.plain(x, mayBlock));
             case Opcode.FSYNCDIR -> fsyncdir(x, callers.plain(x, mayBlock));
+            case Opcode.ACCESS -> access(x, callers.plain(x, mayBlock));
             case Opcode.STATFS -> statfs(x, callers.plain(x, mayBlock));
             case Opcode.GETXATTR -> getxattr(x, callers.plain(x, mayBlock));
             case Opcode.LISTXATTR -> listxattr(x, callers.withCredentials(x, 0, mayBlock));
@@ -442,6 +445,11 @@ final class Dispatch {
 
     private int fsyncdir(Exchange x, Call call) {
         fs.fsyncDirectory(call, x.inode(), x.longAt(FsyncIn.FH), dataOnly(x));
+        return 0;
+    }
+
+    private int access(Exchange x, Call call) {
+        fs.access(call, x.inode(), x.intAt(AccessIn.MASK));
         return 0;
     }
 

@@ -82,11 +82,12 @@ public final class KernelMount extends MountLife {
 
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
-        Device device = Mounting.mount(dir(), options);
+        MountOptions allowed = options.within(fileSystem.rights());
+        Device device = Mounting.mount(dir(), allowed);
         devices.add(device);
         onMounted();
         try {
-            Negotiation negotiation = negotiate(device);
+            Negotiation negotiation = negotiate(device, allowed);
             notifier.connect(device);
             LOG.info(
                     "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
@@ -114,7 +115,7 @@ public final class KernelMount extends MountLife {
     }
 
     /** The first request is INIT. The kernel sends nothing else before the answer. */
-    private Negotiation negotiate(Device device) {
+    private static Negotiation negotiate(Device device, MountOptions options) {
         var x =
                 new Exchange(
                         device,

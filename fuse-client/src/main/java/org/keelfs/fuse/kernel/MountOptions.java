@@ -2,8 +2,11 @@ package org.keelfs.fuse.kernel;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 
 /**
  * Options of a mount.
@@ -20,6 +23,7 @@ import java.util.Set;
  * @param locks fcntl(2) and flock(2) locks go to the file system instead of staying in this kernel
  * @param ownDirectories directories that this process needs to run (stores, logs): a mount point
  *     may not contain them
+ * @param kernelChecks the kernel checks modes and ACLs (default_permissions)
  */
 public record MountOptions(
         String source,
@@ -30,7 +34,9 @@ public record MountOptions(
         long movedBytesMax,
         int readAheadKb,
         boolean locks,
-        List<Path> ownDirectories) {
+        List<Path> ownDirectories,
+        boolean kernelChecks) {
+
     /** Largest READ and WRITE, 1 MiB: what the kernel takes without a sysctl (256 pages). */
     public static final int WRITE_BYTES_MAX = 1 << 20;
 
@@ -64,7 +70,31 @@ public record MountOptions(
                 MOVED_BYTES_MAX,
                 4096,
                 false,
-                List.of());
+                List.of(),
+                true);
+    }
+
+    /**
+     * These options for a session with these rights. A reader's mount is read-only. A person's
+     * mount is hers alone, and the kernel does not know her groups.
+     */
+    MountOptions within(SessionRights rights) {
+        var all = new HashSet<>(flags);
+        if (rights.role() == VolumeRole.READER) {
+            all.add(MountFlag.RO);
+        }
+        boolean ofHost = !rights.isPerson();
+        return new MountOptions(
+                source,
+                allowOther && ofHost,
+                all,
+                acl,
+                readers,
+                movedBytesMax,
+                readAheadKb,
+                locks,
+                ownDirectories,
+                kernelChecks && ofHost);
     }
 
     /** The flags as words, in the order of mount(8). */

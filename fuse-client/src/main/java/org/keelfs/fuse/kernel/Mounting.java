@@ -38,7 +38,7 @@ final class Mounting {
         long flags = options.flags().stream().mapToLong(MountFlag::bit).reduce(0, (a, b) -> a | b);
         String data =
                 "fd=%d,rootmode=40000,user_id=0,group_id=0".formatted(device.fd())
-                        + ",default_permissions"
+                        + (options.kernelChecks() ? ",default_permissions" : "")
                         + (options.allowOther() ? ",allow_other" : "");
         if (Libc.CALLS.mount(options.source(), dir.toString(), TYPE, flags, data) != 0) {
             boolean denied = Libc.isErrno(Errno.EPERM);
@@ -66,7 +66,9 @@ final class Mounting {
         words.add("nosuid");
         words.add("nodev");
         words.addAll(options.words());
-        words.add("default_permissions");
+        if (options.kernelChecks()) {
+            words.add("default_permissions");
+        }
         if (options.allowOther() && usersMayAllowOther()) {
             words.add("allow_other");
         }

@@ -129,7 +129,8 @@ record Negotiation(int minor, long flags, int kernelMinor) {
     private static long wanted(MountOptions options) {
         long wanted = WANTED;
         if (options.acl()) {
-            wanted |= POSIX_ACL | DONT_MASK;
+            // POSIX_ACL implies default_permissions.
+            wanted |= options.kernelChecks() ? POSIX_ACL | DONT_MASK : DONT_MASK;
         }
         if (options.locks()) {
             wanted |= POSIX_LOCKS | FLOCK_LOCKS;

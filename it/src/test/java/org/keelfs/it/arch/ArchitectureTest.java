@@ -321,7 +321,12 @@ final class ArchitectureTest {
 
         @Test
         void blockDevicesUseFilesAndTheQuorum() {
-            clientPackageUses("block", "api", "vfs", "data", "quorum", "meta", "lock");
+            clientPackageUses("block", "api", "rights", "data", "quorum", "meta", "lock");
+        }
+
+        @Test
+        void rightsDecorateTheFileSystem() {
+            clientPackageUses("rights", "api", "vfs", "meta", "lease");
         }
 
         @Test

@@ -24,9 +24,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileLock.Type;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
-import org.keelfs.client.vfs.Vfs;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
@@ -233,7 +233,7 @@ final class FileLocksTest {
         long name = 7;
         String theirs = flock ? "flock 0 ex nb" : "ofd 0 ex 0 0";
         try (ClientStack third = ClientStack.open(config, "a test")) {
-            Vfs fs = third.fileSystem();
+            FileSystem fs = third.fileSystem();
             long first = fs.open(call, inode, 2).handle();
             fs.setLock(call, inode, first, name, wholeFile(flock, Type.EXCLUSIVE), false);
             assertEquals("EAGAIN", b.ask(theirs));

@@ -208,6 +208,11 @@ public interface FuseStructs {
         int FRSIZE = 48;
     }
 
+    /** struct fuse_access_in. */
+    interface AccessIn {
+        int MASK = 0;
+    }
+
     /** struct fuse_fsync_in. */
     interface FsyncIn {
         int FH = 0;

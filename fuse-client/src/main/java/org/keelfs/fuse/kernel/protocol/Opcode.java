@@ -33,6 +33,7 @@ public final class Opcode {
     public static final int GETLK = 31;
     public static final int SETLK = 32;
     public static final int SETLKW = 33;
+    public static final int ACCESS = 34;
     public static final int CREATE = 35;
     public static final int INTERRUPT = 36;
     public static final int BMAP = 37;

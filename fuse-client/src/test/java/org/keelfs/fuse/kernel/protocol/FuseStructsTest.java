@@ -45,6 +45,7 @@ final class FuseStructsTest {
             WriteIn fuse_write_in SIZE FH OFFSET BYTES=size WRITE_FLAGS FLAGS
             WriteOut fuse_write_out SIZE BYTES=size
             FsyncIn fuse_fsync_in FH FSYNC_FLAGS
+            AccessIn fuse_access_in MASK
             SetxattrIn fuse_setxattr_in SIZE BYTES=size FLAGS SETXATTR_FLAGS
             Getxattr fuse_getxattr_in SIZE BYTES=size
             Getxattr fuse_getxattr_out SIZE BYTES=size

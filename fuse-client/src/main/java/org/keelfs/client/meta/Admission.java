@@ -1,0 +1,70 @@
+package org.keelfs.client.meta;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Remembers that the server refuses this mount: its certificate, or a new session. Programs then
+ * get an error at once. The mount goes on asking, because an administrator may admit it again.
+ * Thread-safe.
+ */
+final class Admission {
+    private static final Logger LOG = LoggerFactory.getLogger(Admission.class);
+
+    /**
+     * Pause between two requests for a session that was refused. Each one is an event of the audit
+     * log.
+     */
+    private static final long ASK_AGAIN_NS = 5_000_000_000L;
+
+    private record Refusal(Errno errno, String message, boolean ofSession, long atNs) {}
+
+    private volatile @Nullable Refusal refusal;
+
+    /** The server has answered a renewal, or has opened a session. */
+    void onAdmitted() {
+        refusal = null;
+    }
+
+    /** No new session could be opened. Silence is no refusal. */
+    void onOpenFailed(FsException why) {
+        if (why.errno() == Errno.EACCES) {
+            note(why.errno(), why, true);
+        }
+    }
+
+    /** A renewal has failed. Only REFUSED is an answer about the certificate. */
+    void onRenewalFailed(RpcException why, boolean limited) {
+        Refusal last = refusal;
+        if (why.status() == RpcStatus.REFUSED) {
+            note(limited ? Errno.EACCES : Errno.EIO, why, false);
+        } else if (last != null && !last.ofSession) {
+            refusal = null;
+        }
+    }
+
+    private void note(Errno errno, Exception why, boolean ofSession) {
+        if (refusal == null) {
+            LOG.warn("The metadata server refuses this mount: {}", why.getMessage());
+        }
+        refusal =
+                new Refusal(errno, String.valueOf(why.getMessage()), ofSession, System.nanoTime());
+    }
+
+    /** Whether a new session was refused a moment ago. */
+    boolean isPausing() {
+        Refusal last = refusal;
+        return last != null && last.ofSession && System.nanoTime() - last.atNs < ASK_AGAIN_NS;
+    }
+
+    /** The error for programs, or null. A mount is not refused while its leases are good. */
+    @Nullable FsException error(LeaseTerm term) {
+        Refusal last = refusal;
+        return last == null || term.leftNs() > 0 ? null : new FsException(last.errno, last.message);
+    }
+}

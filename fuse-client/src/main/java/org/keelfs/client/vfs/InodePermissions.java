@@ -1,0 +1,119 @@
+package org.keelfs.client.vfs;
+
+import java.util.Map;
+import java.util.function.UnaryOperator;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.directory.DirectoryDelegation;
+import org.keelfs.client.inode.UnlinkGrace;
+import org.keelfs.client.kernel.KernelNames;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.Acl;
+import org.keelfs.namespace.Modes;
+import org.keelfs.namespace.Permissions;
+
+/**
+ * Judges callers by the modes and ACLs that this mount has cached, or gets from the server. Takes
+ * the inode numbers of the kernel. Thread-safe.
+ */
+public final class InodePermissions {
+    private final VfsParts parts;
+    private final MetadataSession session;
+    private final UnaryOperator<InodeId> inodeOf;
+    private final KernelNames kernelNames;
+    private final DirectoryDelegation delegation;
+    private final UnlinkGrace kept;
+
+    InodePermissions(
+            VfsParts parts,
+            MetadataSession session,
+            UnaryOperator<InodeId> inodeOf,
+            KernelNames kernelNames,
+            DirectoryDelegation delegation,
+            UnlinkGrace kept) {
+        this.parts = parts;
+        this.session = session;
+        this.inodeOf = inodeOf;
+        this.kernelNames = kernelNames;
+        this.delegation = delegation;
+        this.kept = kept;
+    }
+
+    /**
+     * Throws EACCES unless the caller has all rights of the mask.
+     *
+     * @param mask of access(2)
+     */
+    public void require(Call call, InodeId nodeid, int mask) {
+        if (!allows(call, nodeid, mask)) {
+            InodeId inode = inodeOf.apply(nodeid);
+            boolean isRoot = inode.value() == session.volume().getRoot();
+            throw new FsException(
+                    Errno.EACCES,
+                    "permission denied: " + (isRoot ? "/" : parts.cache().path(inode)));
+        }
+    }
+
+    /** Whether the caller has all rights of the mask. */
+    public boolean allows(Call call, InodeId nodeid, int mask) {
+        InodeId inode = inodeOf.apply(nodeid);
+        return Permissions.allows(
+                attributes(call, inode),
+                () -> parts.reader().xattrs(call, inode).get(Acl.ACCESS),
+                call.caller(),
+                mask);
+    }
+
+    public boolean isOwner(Call call, InodeId nodeid) {
+        return attributes(call, inodeOf.apply(nodeid)).uid() == call.caller().uid();
+    }
+
+    private Attributes attributes(Call call, InodeId inode) {
+        delegation.beforeLook(call, inode);
+        try {
+            return parts.reader().attributes(call, inode);
+        } catch (FsException e) {
+            if (e.errno() == Errno.ESTALE) {
+                kept.onMissed();
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * This mount has changed a mode or an ACL. The kernel may have to forget the names of a
+     * directory. Never waits.
+     */
+    public void onChanged(InodeId nodeid) {
+        InodeId inode = inodeOf.apply(nodeid);
+        if (!mayKeepNames(session.rights(), parts.cache(), inode)) {
+            kernelNames.takeBack(inode);
+        }
+    }
+
+    /**
+     * Whether the kernel may use the names of a directory without a lookup. The kernel of a limited
+     * host lets root pass, so it keeps only names that everybody may search. The kernel checks
+     * nothing for a person, and keeps no names.
+     */
+    static boolean mayKeepNames(SessionRights rights, MetadataCache cache, InodeId directory) {
+        if (rights.isPerson() || !rights.isLimited()) {
+            return !rights.isPerson();
+        }
+        CachedInode known = cache.inode(directory);
+        Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
+        if (known == null || xattrs == null || (known.attributes().mode() & 0111) != 0111) {
+            return false;
+        }
+        byte[] value = xattrs.get(Acl.ACCESS);
+        Acl acl = value == null ? null : Acl.decode(value);
+        return acl == null || acl.allowsEverybody(Modes.EXECUTE);
+    }
+}
