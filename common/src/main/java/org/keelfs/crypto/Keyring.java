@@ -120,6 +120,11 @@ public final class Keyring {
         }
     }
 
+    /** The key of a person's password. The cost is fixed, so no server can ask for a lower one. */
+    static byte[] derive(byte[] password, byte[] salt) {
+        return derive(password, salt, MEMORY_KIB, PASSES, LANES);
+    }
+
     private static byte[] derive(
             byte[] password, byte[] salt, int memoryKib, int passes, int lanes) {
         var argon2 = new Argon2BytesGenerator();

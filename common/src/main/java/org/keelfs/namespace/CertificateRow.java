@@ -8,9 +8,10 @@ package org.keelfs.namespace;
  * @param issuedMs time of the first certificate of this key, milliseconds since 1970
  * @param untilMs end of the last renewal
  * @param keyHash SHA-256 of the public key
+ * @param account of a host that was invited with limited rights; else empty
  */
 public record CertificateRow(
-        String name, String role, long issuedMs, long untilMs, byte[] keyHash) {
+        String name, String role, long issuedMs, long untilMs, byte[] keyHash, String account) {
     /** Whether this certificate replaces or renews another one of its name. */
     public boolean isLaterThan(CertificateRow other) {
         return issuedMs == other.issuedMs ? untilMs > other.untilMs : issuedMs > other.issuedMs;

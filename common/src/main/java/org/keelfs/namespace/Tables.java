@@ -72,6 +72,9 @@ public interface Tables extends NamespaceTables {
     /** The issued certificates and the invitations. */
     AuthorityTables authority();
 
+    /** Users, groups, roles and the rights of hosts. */
+    PeopleTables people();
+
     List<RevocationRow> revocations();
 
     void putRevocation(RevocationRow row);

@@ -13,4 +13,10 @@ import org.keelfs.model.InodeId;
  * @param root its root directory
  */
 public record VolumeRow(
-        int id, String name, int chunkBytes, int replicas, byte[] keyring, InodeId root) {}
+        int id, String name, int chunkBytes, int replicas, byte[] keyring, InodeId root) {
+
+    /** This volume as the holder of another keyring sees it. */
+    public VolumeRow withKeyring(byte[] other) {
+        return new VolumeRow(id, name, chunkBytes, replicas, other, root);
+    }
+}

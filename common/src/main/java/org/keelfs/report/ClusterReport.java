@@ -21,6 +21,7 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * @param missing chunks with too few replicas, those with the fewest first
  * @param sharedHostChunks chunks with several replicas on one host, which healing will move
  * @param sharedRackChunks the same for one rack
+ * @param rootHosts the first hosts whose rights the servers do not check
  */
 public record ClusterReport(
         boolean healthy,
@@ -38,7 +39,8 @@ public record ClusterReport(
         long inodes,
         long leases,
         long deletedChunksWaiting,
-        List<MountSummary> busiestMounts) {
+        List<MountSummary> busiestMounts,
+        List<String> rootHosts) {
     private static final List<String> KINDS = List.of("read", "write", "fsync", "metadata");
 
     /** Chunks that have only some of their replicas. */
@@ -143,7 +145,8 @@ public record ClusterReport(
                 status.getInodes(),
                 status.getLeases(),
                 status.getGarbageChunks(),
-                mounts(status));
+                mounts(status),
+                List.copyOf(status.getRootHostsList()));
     }
 
     /**

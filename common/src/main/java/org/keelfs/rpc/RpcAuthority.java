@@ -31,8 +31,11 @@ public interface RpcAuthority {
                                 STATFS,
                                 LOCK,
                                 EXPLAIN ->
-                                role == Role.CLIENT;
-                        case VOLUME, STATUS -> role == Role.ADMIN || role == Role.CLIENT;
+                                role.opensSessions();
+                        case VOLUME, RESOLVE_NAMES -> role == Role.ADMIN || role.opensSessions();
+                        case STATUS -> role == Role.ADMIN || role == Role.CLIENT;
+                        case WHO_AM_I -> role == Role.PERSON;
+                        case CHANGE_PEOPLE, LIST_PEOPLE -> role == Role.ADMIN;
                         case REMOVE_NODE,
                                 CHANGE_NODE,
                                 HEAL,
@@ -60,7 +63,7 @@ public interface RpcAuthority {
             (role, method) ->
                     switch (method) {
                         case SECTORS ->
-                                role == Role.CLIENT || role == Role.NODE || role == Role.METADATA;
+                                role.opensSessions() || role == Role.NODE || role == Role.METADATA;
                         case DROP_CHUNKS, MOVE_CHUNK -> role == Role.METADATA;
                         case DIAGNOSE -> role == Role.ADMIN;
                         default -> false;

@@ -87,6 +87,14 @@ public enum RpcMethod {
     DIAGNOSE(112),
     /** Admin: BackupRequest, BackupReply. */
     BACKUP(130),
+    /** Admin: ChangePeopleRequest, ChangePeopleReply. */
+    CHANGE_PEOPLE(140),
+    /** Admin: ListPeopleRequest, ListPeopleReply. */
+    LIST_PEOPLE(141),
+    /** Client, person or admin: ResolveNamesRequest, ResolveNamesReply. */
+    RESOLVE_NAMES(142),
+    /** Person: WhoAmIRequest, WhoAmIReply. */
+    WHO_AM_I(143),
     /** Every role to any metadata server: FindLeaderRequest, FindLeaderReply. */
     FIND_LEADER(120),
     /** New metadata server to the leader: AddMemberRequest, AddMemberReply. */

@@ -15,6 +15,8 @@ import org.keelfs.base.Invariant;
  * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
  *                               CLUSTER 8 name, 9 hash:32
  *                               CLUSTER 20, 21, 22 seconds:8
+ *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
+ *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
  * LINK inode:8 and inode:8 directory:8 position:8
  * </pre>
  */
@@ -33,6 +35,15 @@ final class Keys {
     static final byte METRICS_KEY = 20;
     static final byte SENT_ALERTS = 21;
     static final byte SPACE = 22;
+    static final byte PERSON = 30;
+    static final byte LOGIN = 31;
+    static final byte GROUP = 32;
+    static final byte ID = 33;
+    static final byte HOST = 34;
+    static final byte ROLE = 35;
+    static final byte SLOT = 36;
+    static final byte NEXT_ID = 37;
+    static final byte LAST_CHANGE = 38;
 
     private Keys() {}
 

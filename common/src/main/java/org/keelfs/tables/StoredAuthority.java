@@ -35,6 +35,7 @@ record StoredAuthority(KeySpace keys) implements AuthorityTables {
         var value =
                 Rows.Certificate.newBuilder()
                         .setRole(row.role())
+                        .setAccount(row.account())
                         .setIssuedMs(row.issuedMs())
                         .setUntilMs(row.untilMs())
                         .setKeyHash(ByteString.copyFrom(row.keyHash()));
@@ -86,7 +87,8 @@ record StoredAuthority(KeySpace keys) implements AuthorityTables {
                 in.getRole(),
                 in.getIssuedMs(),
                 in.getUntilMs(),
-                in.getKeyHash().toByteArray());
+                in.getKeyHash().toByteArray(),
+                in.getAccount());
     }
 
     private static InvitationRow invitationOf(byte[] key, byte[] value) {

@@ -19,6 +19,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkRow;
 import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
@@ -403,6 +404,11 @@ public final class StoredTables implements Tables {
     @Override
     public void putNode(NodeRow row) {
         keys.put(Family.CLUSTER, Keys.of(Keys.NODE, row.id().value()), RowMessages.encode(row));
+    }
+
+    @Override
+    public PeopleTables people() {
+        return new StoredPeople(keys);
     }
 
     @Override

@@ -146,5 +146,14 @@ public final class MessageLimits {
     /** Bytes of a mount's identity. The server keeps it for each session. */
     public static final int MOUNT_ID_BYTES_MAX = 16;
 
+    /** Users, groups, roles or hosts of one answer to LIST_PEOPLE; up to 4.5 kB each. */
+    public static final int PEOPLE_SHOWN_MAX = 200;
+
+    /** Groups of one user, besides her primary group. */
+    public static final int USER_GROUPS_MAX = 64;
+
+    /** Bytes of an encrypted wallet: the secrets of about 200 volumes. */
+    public static final int WALLET_BYTES_MAX = 16_384;
+
     private MessageLimits() {}
 }

@@ -19,6 +19,7 @@ import org.keelfs.namespace.Xattrs;
 import org.keelfs.wire.proto.LimitsProto;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.NodeProto;
+import org.keelfs.wire.proto.PeopleProto;
 import org.keelfs.wire.proto.RpcProto;
 
 /**
@@ -30,7 +31,8 @@ class MessageLimitsTest {
             Stream.of(
                             RpcProto.getDescriptor(),
                             NodeProto.getDescriptor(),
-                            MetadataProto.getDescriptor())
+                            MetadataProto.getDescriptor(),
+                            PeopleProto.getDescriptor())
                     .flatMap(file -> file.getMessageTypes().stream())
                     .flatMap(MessageLimitsTest::withNested)
                     .toList();
@@ -39,6 +41,9 @@ class MessageLimitsTest {
     private static final Map<String, Integer> SENT =
             Map.ofEntries(
                     Map.entry("Layout.replicas", MessageLimits.REPLICAS_MAX),
+                    Map.entry("ListPeopleReply.users", MessageLimits.PEOPLE_SHOWN_MAX),
+                    Map.entry("UserStatus.groups", MessageLimits.USER_GROUPS_MAX),
+                    Map.entry("LoginRequest.new_wallet", MessageLimits.WALLET_BYTES_MAX),
                     Map.entry("SectorBatchRequest.capabilities", MessageLimits.OPERATIONS_MAX),
                     Map.entry("SectorBatchRequest.ops", MessageLimits.OPERATIONS_MAX),
                     Map.entry("FixesOp.fixes", RegisterCodec.CHUNK_SECTORS_MAX),

@@ -22,6 +22,13 @@ import org.keelfs.cli.mount.PutCommand;
 import org.keelfs.cli.mount.TopCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
+import org.keelfs.cli.people.GroupCommand;
+import org.keelfs.cli.people.HostCommand;
+import org.keelfs.cli.people.LogInCommand;
+import org.keelfs.cli.people.LogOutCommand;
+import org.keelfs.cli.people.RoleCommand;
+import org.keelfs.cli.people.UserCommand;
+import org.keelfs.cli.people.WhoAmICommand;
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */
@@ -37,6 +44,13 @@ import picocli.CommandLine.Command;
             PkiCommand.class,
             NfsCommand.class,
             VolumeCommand.class,
+            UserCommand.class,
+            GroupCommand.class,
+            RoleCommand.class,
+            HostCommand.class,
+            LogInCommand.class,
+            LogOutCommand.class,
+            WhoAmICommand.class,
             PutCommand.class,
             GetCommand.class,
             LsCommand.class,

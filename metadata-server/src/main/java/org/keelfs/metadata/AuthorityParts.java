@@ -15,10 +15,12 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.config.SecretFile;
 import org.keelfs.join.CertificateKeeper;
+import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.join.AuthorityDirectory;
 import org.keelfs.metadata.join.IssuedCertificates;
 import org.keelfs.metadata.join.JoinPort;
 import org.keelfs.metadata.join.JoinService;
+import org.keelfs.metadata.join.LoginService;
 import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.rpc.RpcMethod;
@@ -55,7 +57,7 @@ final class AuthorityParts implements AutoCloseable {
     private final ThreadFactory threads = Thread.ofVirtual().name("keelfs-authority-", 0).factory();
 
     /** The services of the present term. */
-    private record Leading(IssuedCertificates issued, JoinService joins) {}
+    private record Leading(IssuedCertificates issued, JoinPort.Admission joins) {}
 
     /** Reads the key of the authority. Starts nothing. */
     AuthorityParts(MetadataConfig config, RpcTransport transport) throws IOException {
@@ -115,11 +117,11 @@ final class AuthorityParts implements AutoCloseable {
     }
 
     /**
-     * Lets hosts join until the result is closed.
+     * Lets hosts join and people log in until the result is closed.
      *
      * @param ready whether the tables are known to be no older copy
      */
-    AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready) {
+    AutoCloseable lead(IssuedCertificates issued, BooleanSupplier ready, AuditSink audit) {
         var alerts =
                 ServerSecrets.newBuilder()
                         .setAlertWebhook(config.alertWebhook())
@@ -129,12 +131,15 @@ final class AuthorityParts implements AutoCloseable {
         var term =
                 new Leading(
                         issued,
-                        new JoinService(issued, ready, transport::isRevoked, Clock.SYSTEM, alerts));
+                        new JoinPort.Admission(
+                                new JoinService(
+                                        issued, ready, transport::isRevoked, Clock.SYSTEM, alerts),
+                                new LoginService(issued, ready, Clock.SYSTEM, audit)));
         leading.set(term);
         return () -> leading.compareAndSet(term, null);
     }
 
-    private @Nullable JoinService joins() {
+    private JoinPort.@Nullable Admission joins() {
         Leading term = leading.get();
         return term == null ? null : term.joins;
     }

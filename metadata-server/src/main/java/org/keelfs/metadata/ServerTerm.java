@@ -21,6 +21,7 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
+import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
@@ -46,6 +47,7 @@ import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.people.PeopleService;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.Blockers;
 import org.keelfs.metadata.service.ClusterService;
@@ -73,6 +75,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.capability.CapabilityKeys;
+import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -241,7 +244,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         IssuedCertificates issued = authority.issued(context);
         var certificates = certificates(context, sessions, leases, issued);
         LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
-        opened(authority.lead(issued, marks::hasHeardMost));
+        opened(authority.lead(issued, marks::hasHeardMost, AuditSink.NONE));
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
@@ -270,6 +273,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         cluster.addTo(routes);
         fsck.addTo(routes);
         certificates.addTo(routes);
+        people(context, sessions, leases, certificates).addTo(routes);
         opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
     }
@@ -354,6 +358,21 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 issued,
                 group,
                 revoked -> StartNote.refuse(config, transport, revoked));
+    }
+
+    private PeopleService people(
+            ServiceContext context,
+            Sessions sessions,
+            LeaseDriver leases,
+            CertificateService certificates) {
+        var issuing =
+                new PeopleService.Issuing(
+                        PeerIdentity.fingerprintOf(identity.get().authority()),
+                        certificates::recordNew,
+                        certificates::refuseRevoked);
+        var people = new PeopleService(context, sessions, leases, group, issuing);
+        context.executor().execute(people::start);
+        return people;
     }
 
     /** Ticks end before the log is closed, because they read it. */

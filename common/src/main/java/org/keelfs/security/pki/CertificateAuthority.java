@@ -20,6 +20,7 @@ import java.util.Date;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.bouncycastle.asn1.x500.RDN;
@@ -65,6 +66,9 @@ public final class CertificateAuthority {
 
     /** Validity of certificates that renew themselves. */
     private static final Duration RENEWED_VALIDITY = Duration.ofDays(365);
+
+    /** Validity of a login. A device that is not used for this long needs the password again. */
+    private static final Duration PERSON_VALIDITY = Duration.ofDays(30);
 
     private static final String AUTHORITY = "ca";
 
@@ -229,9 +233,30 @@ public final class CertificateAuthority {
      */
     public X509Certificate certify(
             String name, Role role, Collection<String> volumes, byte[] request) throws IOException {
-        requireUsable(name);
-        GeneralNames names = alternativeNames(List.of(), volumes, Instant.now().toEpochMilli());
-        return certifyNow(name, role, names, KeyRequest.publicKeyOf(request));
+        return certify(
+                new PeerIdentity(
+                        role, name, "", Instant.now().toEpochMilli(), new TreeSet<>(volumes)),
+                request);
+    }
+
+    /** The same for a holder that may have an account. Its fingerprint is ignored. */
+    public X509Certificate certify(PeerIdentity holder, byte[] request) throws IOException {
+        if (holder.role() != Role.PERSON) {
+            requireUsable(holder.commonName());
+        }
+        var names =
+                new ArrayList<>(
+                        List.of(
+                                alternativeNames(List.of(), holder.volumes(), holder.issuedMs())
+                                        .getNames()));
+        if (!holder.account().isEmpty()) {
+            names.add(uri(PeerIdentity.nameOfAccount(holder.account())));
+        }
+        return certifyNow(
+                holder.commonName(),
+                holder.role(),
+                new GeneralNames(names.toArray(GeneralName[]::new)),
+                KeyRequest.publicKeyOf(request));
     }
 
     /** Keeps the certificate of a new name as NAME.crt. A file that exists stays. */
@@ -257,6 +282,10 @@ public final class CertificateAuthority {
     public X509Certificate renew(X509Certificate old) throws IOException {
         PeerIdentity holder = holderOf(old);
         String name = holder.commonName();
+        if (holder.role() == Role.PERSON) {
+            // A person has a key on each of her devices, so no certificate replaces another.
+            return certifyNow(name, Role.PERSON, renewedNames(old, holder), old.getPublicKey());
+        }
         requireUsable(name);
         X509Certificate last = issued(name);
         boolean sameKey = last == null || last.getPublicKey().equals(old.getPublicKey());
@@ -302,7 +331,12 @@ public final class CertificateAuthority {
             String name, Role role, GeneralNames names, PublicKey publicKey) throws IOException {
         Instant now = Instant.now();
         Instant from = now.minus(PeerIdentity.BACKDATED);
-        Duration validity = role == Role.ADMIN ? CERTIFICATE_VALIDITY : RENEWED_VALIDITY;
+        Duration validity =
+                switch (role) {
+                    case ADMIN -> CERTIFICATE_VALIDITY;
+                    case PERSON -> PERSON_VALIDITY;
+                    case CLIENT, NODE, METADATA -> RENEWED_VALIDITY;
+                };
         try {
             return certify(name, role, names, from, now.plus(validity), publicKey);
         } catch (GeneralSecurityException | OperatorCreationException e) {

@@ -28,9 +28,16 @@ import javax.naming.ldap.LdapName;
  * @param issuedMs when the first certificate of this key was issued, milliseconds since 1970. A
  *     renewal keeps this time, so a revocation also covers the renewals that come after it.
  * @param volumes names of the volumes that a client may use; empty: all
+ * @param account random id of the row that has the holder's rights. Without this row the holder has
+ *     no right. Empty: a host that has the role root unless a row limits it
  */
 public record PeerIdentity(
-        Role role, String commonName, String fingerprint, long issuedMs, Set<String> volumes) {
+        Role role,
+        String commonName,
+        String fingerprint,
+        long issuedMs,
+        Set<String> volumes,
+        String account) {
     /**
      * New certificates are valid from this long before they are issued: the clocks of a cluster's
      * hosts may differ.
@@ -43,8 +50,20 @@ public record PeerIdentity(
     /** Begins the alternative name that has {@link #issuedMs}. */
     private static final String ISSUED = "keelfs:issued:";
 
+    /** Begins the alternative name that has {@link #account}. */
+    private static final String ACCOUNT = "keelfs:account:";
+
+    /** Begins the common name of a person. No other certificate can have a colon in its name. */
+    private static final String PERSON = "user:";
+
     /** Number of the type uniformResourceIdentifier (RFC 5280, section 4.2.1.6). */
     private static final int URI = 6;
+
+    /** A holder without an account. */
+    public PeerIdentity(
+            Role role, String commonName, String fingerprint, long issuedMs, Set<String> volumes) {
+        this(role, commonName, fingerprint, issuedMs, volumes, "");
+    }
 
     /** Reads the identity from a certificate whose chain is verified already. */
     public static PeerIdentity of(X509Certificate certificate) throws CertificateException {
@@ -70,7 +89,25 @@ public record PeerIdentity(
                 commonName,
                 fingerprintOf(certificate),
                 issuedMsOf(certificate),
-                volumesOf(certificate));
+                volumesOf(certificate),
+                String.join("", namesAfter(ACCOUNT, certificate)));
+    }
+
+    /** The common name in the certificates of a user. */
+    public static String nameOfPerson(String user) {
+        return PERSON + user;
+    }
+
+    /** The name of the user. Empty: the holder is no person. */
+    public String user() {
+        return role == Role.PERSON && commonName.startsWith(PERSON)
+                ? commonName.substring(PERSON.length())
+                : "";
+    }
+
+    /** The alternative name that binds a certificate to the row of its rights. */
+    public static String nameOfAccount(String account) {
+        return ACCOUNT + account;
     }
 
     /** The alternative name that lets a client use a volume. */
@@ -117,11 +154,17 @@ public record PeerIdentity(
     }
 
     /**
-     * SHA-256 of role and name, lower-case hex. Sessions and capabilities are bound to it. The hash
-     * stays the same when the certificate is renewed.
+     * SHA-256 of role, name and account, lower-case hex. Sessions and capabilities are bound to it.
+     * The hash stays the same when the certificate is renewed.
      */
     public String subject() {
-        return sha256((role + "/" + commonName).getBytes(StandardCharsets.UTF_8));
+        return subjectOf(role, commonName, account);
+    }
+
+    /** The {@link #subject} of a holder. */
+    public static String subjectOf(Role role, String commonName, String account) {
+        String holder = role + "/" + commonName + (account.isEmpty() ? "" : "/" + account);
+        return sha256(holder.getBytes(StandardCharsets.UTF_8));
     }
 
     /** Whether a client may use this volume. */

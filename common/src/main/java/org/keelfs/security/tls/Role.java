@@ -5,5 +5,12 @@ public enum Role {
     CLIENT,
     NODE,
     METADATA,
-    ADMIN
+    ADMIN,
+    /** A user who has logged in. Only a login gives such a certificate. */
+    PERSON;
+
+    /** Whether the holder uses volumes. */
+    public boolean opensSessions() {
+        return this == CLIENT || this == PERSON;
+    }
 }

@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
@@ -8,7 +9,12 @@ import java.util.List;
 import java.util.concurrent.ExecutionException;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
@@ -18,6 +24,7 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
@@ -47,6 +54,11 @@ import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
+import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
+import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
 
 /** Calls of an administrator to the leading metadata server, one at a time. */
 public final class AdminConnection implements AutoCloseable {
@@ -70,7 +82,12 @@ public final class AdminConnection implements AutoCloseable {
         transport =
                 new RpcTransport(
                         TlsFiles.load(
-                                config.ca(), config.cert(), config.key(), Role.ADMIN, Role.CLIENT),
+                                config.ca(),
+                                config.cert(),
+                                config.key(),
+                                Role.ADMIN,
+                                Role.CLIENT,
+                                Role.PERSON),
                         RpcConfig.DEFAULT);
         server =
                 new LeaderFinder(
@@ -81,8 +98,20 @@ public final class AdminConnection implements AutoCloseable {
                         Thread::startVirtualThread);
     }
 
+    /** A connection of the person who has logged in. */
+    public static AdminConnection of(LoginFiles login) throws IOException {
+        var _ = login.validUntil();
+        ConfigFiles.Metadata server = login.server();
+        return new AdminConnection(
+                new AdminConfig(
+                        server.host(), server.port(), login.ca(), login.cert(), login.key()));
+    }
+
     public StatusReply status() throws InterruptedException {
-        return call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.parser());
+        return call(
+                RpcMethod.STATUS,
+                StatusRequest.newBuilder().setRootHosts(true).build(),
+                StatusReply.parser());
     }
 
     /** The first count of the chunks ends some time after the server's start: waits for that. */
@@ -195,6 +224,41 @@ public final class AdminConnection implements AutoCloseable {
         var request = RevokeRequest.newBuilder().setName(name).setForce(force).build();
         var reply = call(RpcMethod.REVOKE, request, RevokeReply.parser());
         check(reply.getErrno(), reply.getMessage());
+    }
+
+    /** Changes users, groups, roles or hosts. Throws if the answer is an error. */
+    public ChangePeopleReply changePeople(ChangePeopleRequest.Builder request)
+            throws InterruptedException {
+        if (Math.max(request.getNameBytes().size(), request.getGroupBytes().size())
+                > MessageLimits.CERTIFICATE_NAME_MAX) {
+            throw new FsException(Errno.EINVAL, "this name is too long");
+        }
+        request.setRequestId(ByteString.copyFrom(OneTimeSecret.random().bytes()));
+        var reply = call(RpcMethod.CHANGE_PEOPLE, request.build(), ChangePeopleReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        if (reply.getEndedSessions() > 0) {
+            System.err.printf(
+                    "%s lost a right and ended; unsent changes are lost%n",
+                    Plural.of(reply.getEndedSessions(), "session has", "sessions have"));
+        }
+        return reply;
+    }
+
+    /** The listings of users, groups, roles and hosts. */
+    public PeopleReport people() {
+        return new PeopleReport(
+                request -> {
+                    try {
+                        return call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.parser());
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        throw new FsException(Errno.EINTR, "interrupted", e);
+                    }
+                });
+    }
+
+    public WhoAmIReply whoAmI() throws InterruptedException {
+        return call(RpcMethod.WHO_AM_I, WhoAmIRequest.getDefaultInstance(), WhoAmIReply.parser());
     }
 
     /** All certificates that the server knows, by name. */

@@ -119,8 +119,12 @@ public final class PkiCommand {
                                     + "' cannot be the name of a certificate: letters, digits,"
                                     + " '.', '-' and '_', please, and not 'ca'");
                 }
-                return new Certificate(
-                        name, Role.valueOf(text.substring(equals + 1).toUpperCase(Locale.ROOT)));
+                Role role = Role.valueOf(text.substring(equals + 1).toUpperCase(Locale.ROOT));
+                if (role == Role.PERSON) {
+                    throw new CliException(
+                            ExitCode.USAGE, "a person gets her certificate by `keelfs login`");
+                }
+                return new Certificate(name, role);
             } catch (IndexOutOfBoundsException | IllegalArgumentException e) {
                 if (spec == null) {
                     throw e;

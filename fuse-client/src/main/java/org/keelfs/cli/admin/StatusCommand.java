@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
@@ -26,6 +27,9 @@ import picocli.CommandLine.Option;
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
+    /** One line. */
+    private static final int ROOT_HOSTS_SHOWN = 8;
+
     @Mixin AdminOptions admin = new AdminOptions();
 
     @Option(
@@ -101,6 +105,13 @@ public final class StatusCommand implements Callable<Integer> {
             metadataServers(status).print();
         }
         health.attention().stream().skip(1).forEach(System.out::println);
+        List<String> roots = status.getRootHostsList();
+        if (!roots.isEmpty()) {
+            System.out.printf(
+                    "hosts with the role root: %s%s%n",
+                    String.join(", ", roots.stream().limit(ROOT_HOSTS_SHOWN).toList()),
+                    roots.size() > ROOT_HOSTS_SHOWN ? " and more (keelfs host list)" : "");
+        }
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
                 status.getSessions(),

@@ -30,7 +30,9 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             VolumeCommand.Create.class,
             VolumeCommand.ListAll.class,
-            VolumeCommand.Show.class
+            VolumeCommand.Show.class,
+            VolumeGrant.class,
+            VolumeAccept.class
         })
 public final class VolumeCommand {
     private static final int MIB = 1 << 20;

@@ -10,8 +10,10 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.HostRights;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -23,7 +25,10 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RightsValue;
+import org.keelfs.wire.proto.MetadataProto.RoleValue;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 @Command(
@@ -71,10 +76,17 @@ final class ClusterInvite implements Callable<Integer> {
             description = "How long the token is good; default: ${DEFAULT-VALUE}.")
     int minutes = MINUTES;
 
+    @Mixin HostRights rights = new HostRights();
+
     @Override
     public Integer call() throws Exception {
         if (!client && !volumes.isEmpty()) {
             throw new CliException(ExitCode.USAGE, "--volume needs --client");
+        }
+        if (rights.value() != null && (!client || metadata)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "--role needs --client; the host of a metadata server has all rights");
         }
         InstallPaths paths = InstallPaths.of(dir);
         var admin = ConfigFile.load(paths.admin(), AdminConfig.class);
@@ -119,6 +131,10 @@ final class ClusterInvite implements Callable<Integer> {
                         .setMinutes(minutes)
                         .setNodes(node || !(client || metadata))
                         .setMetadata(metadata);
+        RightsValue limits = rights.value();
+        if (limits != null && limits.getRole() != RoleValue.ROLE_ROOT) {
+            request.setRights(limits);
+        }
         if (client) {
             String volume = VolumeCommand.MAIN;
             Path file = PasswordFile.defaultFile(paths);

@@ -5,7 +5,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.CertificateEncodingException;
-import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,6 +14,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
@@ -199,10 +199,10 @@ final class ClusterJoin implements Callable<Integer> {
         JoinReply reply = admitted.reply();
         var renewed = reply.getRenewedList().iterator();
         for (Path file : expired.keySet()) {
-            PemFile.write(file, certificate(renewed.next()));
+            PemFile.write(file, JoinClient.certificate(renewed.next()));
             System.err.println("renewed " + file);
         }
-        X509Certificate authority = certificate(reply.getAuthority());
+        X509Certificate authority = JoinClient.certificate(reply.getAuthority());
         PemFile.write(files.paths().pki().resolve("ca.crt"), authority);
         keepNodes(files, admitted, fresh, nodeKeys);
         if (newServer != null) {
@@ -243,17 +243,12 @@ final class ClusterJoin implements Callable<Integer> {
             ConfigFiles files, JoinReply reply, ByteString issued, KeyRequest key)
             throws IOException {
         var identity =
-                new TlsIdentity(certificate(reply.getAuthority()), certificate(issued), key.key());
+                new TlsIdentity(
+                        JoinClient.certificate(reply.getAuthority()),
+                        JoinClient.certificate(issued),
+                        key.key());
         FindLeaderReply group = reply.getGroup();
         return files.keep(
                 identity, group.getMembersCount() > 1 ? group.getMembersList() : List.of());
-    }
-
-    static X509Certificate certificate(ByteString encoded) throws IOException {
-        try {
-            return TlsIdentity.certificateOf(encoded.toByteArray());
-        } catch (CertificateException e) {
-            throw new IOException("the server sent an unusable certificate", e);
-        }
     }
 }

@@ -214,7 +214,8 @@ final class LocalCluster {
                         name,
                         LOCALHOST,
                         freePort(),
-                        "raft-port: %d%nmetrics-port: %d".formatted(freePort(), freePort())
+                        "raft-port: %d%nmetrics-port: %d%njoin-port: %d"
+                                        .formatted(freePort(), freePort(), freePort())
                                 + dashboard);
             }
         }
@@ -283,7 +284,8 @@ final class LocalCluster {
      */
     void renewPorts(String name, boolean isInUse, boolean isRecorded)
             throws IOException, InterruptedException {
-        for (String key : List.of("port", "raft-port", "dashboard-port", "metrics-port")) {
+        for (String key :
+                List.of("port", "raft-port", "join-port", "dashboard-port", "metrics-port")) {
             String port = ConfigFiles.setting(paths.config(name), key);
             String host = key.equals("metrics-port") ? LOCALHOST : address(name);
             // 0 is a free port, and -1 none.

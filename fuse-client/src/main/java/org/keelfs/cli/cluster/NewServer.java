@@ -14,6 +14,7 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.ServerProcess;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.output.CliException;
@@ -85,7 +86,7 @@ final class NewServer {
     /** Writes all files. The server's configuration is the last one, so it implies the others. */
     void install(JoinClient.Admitted admitted, OneTimeSecret secret) throws IOException {
         JoinReply reply = admitted.reply();
-        X509Certificate authority = ClusterJoin.certificate(reply.getAuthority());
+        X509Certificate authority = JoinClient.certificate(reply.getAuthority());
         List<MetadataMember> members = reply.getGroup().getMembersList();
         String address = host == null ? admitted.ownAddress() : host;
         PemFile.writeKey(
@@ -95,11 +96,11 @@ final class NewServer {
             files.password(secret.decrypt(reply.getPassword().toByteArray()));
         }
         if (!reply.getAdminCertificate().isEmpty()) {
-            X509Certificate issued = ClusterJoin.certificate(reply.getAdminCertificate());
+            X509Certificate issued = JoinClient.certificate(reply.getAdminCertificate());
             String admin = files.keep(new TlsIdentity(authority, issued, adminKey.key()), members);
             files.admin(admin, new ConfigFiles.Metadata(address, port));
         }
-        X509Certificate issued = ClusterJoin.certificate(reply.getMetadataCertificate());
+        X509Certificate issued = JoinClient.certificate(reply.getMetadataCertificate());
         String name = files.keep(new TlsIdentity(authority, issued, serverKey.key()), members);
         files.metadata(CONFIG, name, address, port, otherPorts(port) + alerts(reply.getSecrets()));
     }

@@ -1,10 +1,15 @@
 package org.keelfs.cli.mount;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.MountConfig;
@@ -20,6 +25,35 @@ final class ClientSettings {
 
     ClientSettings(@Nullable Path file) {
         this.file = file;
+    }
+
+    /**
+     * The settings of the person who has logged in.
+     *
+     * @param volume null: her only volume, or else "main"
+     */
+    static ClientSettings of(LoginFiles login, @Nullable String volume) throws IOException {
+        var _ = login.validUntil();
+        List<String> keys = login.volumes();
+        String name =
+                Objects.requireNonNullElse(
+                        volume, keys.size() == 1 ? keys.getFirst() : VolumeCommand.MAIN);
+        if (!keys.contains(name)) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "%s has no key of a volume '%s' on this device; see `keelfs whoami`"
+                            .formatted(login.address().user(), name));
+        }
+        var settings = new ClientSettings(null);
+        settings.set("volume", name);
+        settings.set("metadata-host", login.server().host());
+        settings.set("metadata-port", Integer.toString(login.server().port()));
+        settings.set("ca", login.ca().toString());
+        settings.set("cert", login.cert().toString());
+        settings.set("key", login.key().toString());
+        settings.set("password-file", login.secret(name).toString());
+        settings.set("allow-other", "false");
+        return settings;
     }
 
     /** Sets a value by its name in the file. */

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -53,7 +54,7 @@ public final class MountCommand implements Callable<Integer> {
             names = "--config",
             paramLabel = "FILE",
             description =
-                    "Configuration of the mount; default: client.yaml in /etc/keelfs, or in"
+                    "Configuration of the mount; default: your login, else client.yaml in /etc/keelfs, or in"
                             + " ./run/conf of a checkout.")
     @Nullable Path config;
 
@@ -80,14 +81,20 @@ public final class MountCommand implements Callable<Integer> {
         var _ = MountCommand.class.getClassLoader().getResource("no/such/name");
     }
 
-    private ClientSettings settings(Path mountPoint) {
+    private ClientSettings settings(Path mountPoint) throws IOException {
         InstallPaths paths = InstallPaths.of(null);
-        boolean byDefault = config == null && Files.exists(paths.client());
-        var settings = new ClientSettings(byDefault ? paths.client() : config);
-        if (byDefault) {
-            // All mounts of this host share that file, and each needs an identity of its own.
-            String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
+        LoginFiles login = LoginFiles.ofThisUser();
+        // Several mounts share a login or client.yaml, and each needs an identity of its own.
+        String name = URLEncoder.encode(mountPoint.toString(), StandardCharsets.UTF_8);
+        ClientSettings settings;
+        if (config == null && login.isLoggedIn()) {
+            settings = ClientSettings.of(login, volume);
+            settings.set("state-dir", login.mounts().resolve(name).toString());
+        } else if (config == null && Files.exists(paths.client())) {
+            settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
+        } else {
+            settings = new ClientSettings(config);
         }
         settings.set("volume", volume);
         options.forEach(settings::setOption);

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -40,7 +41,8 @@ final class VolumeSession implements AutoCloseable {
         @Option(
                 names = "--config",
                 paramLabel = "FILE",
-                description = "Configuration of a mount; default: client.yaml of that directory.")
+                description =
+                        "Configuration of a mount; default: your login, else client.yaml of that directory.")
         @Nullable Path config;
 
         @Option(
@@ -57,8 +59,12 @@ final class VolumeSession implements AutoCloseable {
          * @param purpose names this client in {@code keelfs status}
          */
         VolumeSession open(String purpose) throws IOException {
+            LoginFiles login = LoginFiles.ofThisUser();
             var settings =
-                    new ClientSettings(config == null ? InstallPaths.of(dir).client() : config);
+                    config == null && dir == null && login.isLoggedIn()
+                            ? ClientSettings.of(login, volume)
+                            : new ClientSettings(
+                                    config == null ? InstallPaths.of(dir).client() : config);
             if (volume != null) {
                 settings.set("volume", volume);
             }

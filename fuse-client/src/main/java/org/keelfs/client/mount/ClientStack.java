@@ -223,7 +223,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     private TlsIdentity tls() {
-        return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT);
+        return TlsFiles.load(config.ca(), config.cert(), config.key(), Role.CLIENT, Role.PERSON);
     }
 
     private LeaderFinder newFinder(RpcHandler incoming) {

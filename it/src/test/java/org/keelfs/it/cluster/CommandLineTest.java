@@ -103,6 +103,7 @@ final class CommandLineTest {
                             "metadata1",
                             "name: other",
                             port,
+                            "join-port: 0",
                             "metrics-port: 0",
                             "data-dir: \"" + directory.resolve("other-metadata") + "\"");
             assertRefused(
@@ -117,7 +118,7 @@ final class CommandLineTest {
         Path node = changed("node1", "port: 0", "metrics-port: 0");
         Shell.Result second = cluster.keelfs("storage-node", "--config", node.toString());
         assertRefused(6, second, "data/node1", "in use");
-        Path metadata = changed("metadata1", "port: 0", "metrics-port: 0");
+        Path metadata = changed("metadata1", "port: 0", "join-port: 0", "metrics-port: 0");
         second = cluster.keelfs("metadata-server", "--config", metadata.toString());
         assertRefused(6, second, "data/metadata1", "in use");
     }
@@ -239,6 +240,7 @@ final class CommandLineTest {
                 changed(
                         "metadata1",
                         "name: open",
+                        "join-port: 0",
                         "port: 0",
                         "metrics-port: 0",
                         "data-dir: \"" + store + "\"");

@@ -64,6 +64,7 @@ import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.keelfs.wire.proto.NodeProto;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SectorOp;
+import org.keelfs.wire.proto.PeopleProto;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -225,7 +226,7 @@ final class ServerFuzzerTest {
     /** The message for a call, by its name. So new calls are fuzzed without a change here. */
     private static Message kind(RpcMethod method, String suffix) {
         String name = method == RpcMethod.SECTORS ? "SectorBatch" : method.name().replace("_", "");
-        return Stream.of(MetadataProto.class, NodeProto.class)
+        return Stream.of(MetadataProto.class, PeopleProto.class, NodeProto.class)
                 .flatMap(file -> Stream.of(file.getClasses()))
                 .filter(type -> type.getSimpleName().equalsIgnoreCase(name + suffix))
                 .<Message>map(type -> Internal.getDefaultInstance(type.asSubclass(Message.class)))
@@ -304,7 +305,11 @@ final class ServerFuzzerTest {
 
     /** An administrator may remove a node or revoke a name. The test needs its own ones. */
     private static boolean endsARealProcess(RpcMethod method, Message request) {
-        return Set.of(RpcMethod.REMOVE_NODE, RpcMethod.CHANGE_NODE, RpcMethod.REVOKE)
+        return Set.of(
+                                RpcMethod.REMOVE_NODE,
+                                RpcMethod.CHANGE_NODE,
+                                RpcMethod.REVOKE,
+                                RpcMethod.CHANGE_PEOPLE)
                         .contains(method)
                 && request.getAllFields().values().stream()
                         .anyMatch(value -> value.toString().matches("1|node1|metadata1|fuzzer-.*"));

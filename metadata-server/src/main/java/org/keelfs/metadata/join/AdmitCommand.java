@@ -6,6 +6,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.AuthorityTables;
 import org.keelfs.namespace.CertificateRow;
+import org.keelfs.namespace.HostRow;
 import org.keelfs.namespace.InvitationRow;
 import org.keelfs.namespace.Tables;
 
@@ -15,8 +16,13 @@ import org.keelfs.namespace.Tables;
  *
  * @param used the invitation with the request and the reply
  * @param issued certificates with new names
+ * @param hosts the rights of a limited client
  */
-record AdmitCommand(InvitationRow used, List<CertificateRow> issued, List<CertificateRow> renewed)
+record AdmitCommand(
+        InvitationRow used,
+        List<CertificateRow> issued,
+        List<CertificateRow> renewed,
+        List<HostRow> hosts)
         implements MetadataCommand<Boolean> {
     @Override
     public Boolean apply(Tables tables) {
@@ -29,6 +35,7 @@ record AdmitCommand(InvitationRow used, List<CertificateRow> issued, List<Certif
         }
         rows.putInvitation(used);
         issued.forEach(rows::putCertificate);
+        hosts.forEach(tables.people()::putHost);
         return new RecordCommand(renewed).apply(tables);
     }
 }

@@ -98,6 +98,19 @@ public final class CertificateService {
                         .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs)));
     }
 
+    /** Makes rows of the certificates that are new in the authority's directory. */
+    public CompletableFuture<Void> recordNew() {
+        return CompletableFuture.runAsync(
+                () -> {
+                    try {
+                        issued.recordDirectory();
+                    } catch (IOException e) {
+                        throw new RpcException(RpcStatus.FAILED, e.toString());
+                    }
+                },
+                signing);
+    }
+
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
         routes.add(RpcMethod.INVITE, InviteRequest.parser(), this::invite);
@@ -170,6 +183,9 @@ public final class CertificateService {
                     .setMessage("an invitation is good for 1 to " + MINUTES_MAX + " minutes");
             rpc.reply(reply.build());
             return;
+        }
+        if (request.hasRights()) {
+            var _ = JoinService.rightsOf(request);
         }
         var command = InviteCommand.of(request, rpc.peer().identity(), clock.wallNs() / 1_000_000);
         var _ =

@@ -27,6 +27,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 
 /**
@@ -73,6 +74,9 @@ public final class IssuedCertificates {
         if (!authorityOrThrow().holderOf(old).subject().equals(caller.subject())) {
             throw new IOException("this certificate has another holder");
         }
+        if (caller.role() == Role.PERSON) {
+            return encoded(authorityOrThrow().renew(old)).toByteArray();
+        }
         X509Certificate fresh = signRenewal(old);
         record(List.of(fresh));
         return encoded(fresh).toByteArray();
@@ -106,12 +110,11 @@ public final class IssuedCertificates {
                         () -> context.log().read(reader), context.executor()));
     }
 
-    /** Returns when the command is committed. */
-    void commit(MetadataCommand<Boolean> command) {
-        var _ =
-                await(
-                        CompletableFuture.completedFuture(command)
-                                .thenComposeAsync(context.log()::submitSynced, context.executor()));
+    /** Returns the answer when the command is committed. */
+    <T> T commit(MetadataCommand<T> command) {
+        return await(
+                CompletableFuture.completedFuture(command)
+                        .thenComposeAsync(context.log()::submitSynced, context.executor()));
     }
 
     /** Returns when all that {@link #read} has returned is committed. */
@@ -150,7 +153,8 @@ public final class IssuedCertificates {
                     holder.role().name().toLowerCase(Locale.ROOT),
                     holder.issuedMs(),
                     certificate.getNotAfter().getTime(),
-                    sha256(certificate.getPublicKey().getEncoded()));
+                    sha256(certificate.getPublicKey().getEncoded()),
+                    holder.account());
         } catch (CertificateException e) {
             throw new IOException("a certificate names no holder", e);
         }

@@ -18,8 +18,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The port at which hosts without a certificate join. Every metadata server has it open, and names
- * the leader. Thread-safe.
+ * The port at which hosts without a certificate join, and people log in. Every metadata server has
+ * it open, and names the leader. Thread-safe.
  */
 public final class JoinPort implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(JoinPort.class);
@@ -27,8 +27,11 @@ public final class JoinPort implements AutoCloseable {
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final OpenPort port;
     private final Supplier<FindLeaderReply> group;
-    private final Supplier<@Nullable JoinService> service;
+    private final Supplier<@Nullable Admission> service;
     private final Supplier<TlsIdentity> identity;
+
+    /** The services of a term. */
+    public record Admission(JoinService hosts, LoginService people) {}
 
     /**
      * Starts to listen.
@@ -41,7 +44,7 @@ public final class JoinPort implements AutoCloseable {
     public JoinPort(
             InetSocketAddress address,
             Supplier<FindLeaderReply> group,
-            Supplier<@Nullable JoinService> service,
+            Supplier<@Nullable Admission> service,
             Supplier<TlsIdentity> identity,
             Executor threads)
             throws IOException {
@@ -71,12 +74,15 @@ public final class JoinPort implements AutoCloseable {
 
     private JoinReply answer(JoinRequest request, String from) {
         FindLeaderReply view = group.get();
-        JoinService leading = view.getIncarnation() == 0 ? null : service.get();
+        Admission leading = view.getIncarnation() == 0 ? null : service.get();
         var reply = JoinReply.newBuilder();
         if (leading == null) {
             reply.setRetry(true);
         } else {
-            reply.mergeFrom(leading.join(request, from));
+            reply.mergeFrom(
+                    request.hasLogin()
+                            ? leading.people().login(request, from)
+                            : leading.hosts().join(request, from));
         }
         return reply.setGroup(view).build();
     }

@@ -8,17 +8,23 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.ChangePeopleCommand;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.HostRow;
 import org.keelfs.namespace.InvitationRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
@@ -128,7 +134,8 @@ public final class JoinService {
                 new AdmitCommand(
                         used,
                         IssuedCertificates.rowsOf(batch.fresh),
-                        IssuedCertificates.rowsOf(batch.renewed));
+                        IssuedCertificates.rowsOf(batch.renewed),
+                        batch.hosts);
         issued.commit(command);
         command.issued().forEach(each -> LOG.info("{} joins as {}", from, each.name()));
         command.renewed().forEach(each -> LOG.info("{} joins again as {}", from, each.name()));
@@ -174,6 +181,7 @@ public final class JoinService {
             switch (holder.role()) {
                 case NODE -> nodes = true;
                 case CLIENT -> client = true;
+                case PERSON -> throw new IOException("a person runs `keelfs login`");
                 case METADATA, ADMIN ->
                         throw new IOException(
                                 "no token renews '%s'; run `keelfs cluster create` again on its host"
@@ -192,12 +200,19 @@ public final class JoinService {
         }
     }
 
+    /** The rights of an invited client. EINVAL unless they are usable. */
+    static SessionRights rightsOf(InviteRequest invitation) {
+        SessionRights rights = RightsCodec.decode(invitation.getRights());
+        return ChangePeopleCommand.hostRights(rights.role(), rights.uids(), rights.gids());
+    }
+
     /** The certificates of one host. */
     private final class Batch {
         private final CertificateAuthority authority;
         private final List<X509Certificate> fresh = new ArrayList<>();
         private final List<X509Certificate> renewed = new ArrayList<>();
         private final Set<String> names = new HashSet<>();
+        private final List<HostRow> hosts = new ArrayList<>();
 
         Batch(CertificateAuthority authority) {
             this.authority = authority;
@@ -213,36 +228,60 @@ public final class JoinService {
             }
             String host = request.getHostname();
             for (ByteString key : request.getNodeKeysList()) {
-                reply.addNodeCertificates(certify(host + "-node", Role.NODE, List.of(), key));
+                reply.addNodeCertificates(certify(host + "-node", Role.NODE, key));
             }
             if (!request.getClientKey().isEmpty()) {
-                reply.setClientCertificate(
-                        certify(
-                                host + "-client",
-                                Role.CLIENT,
-                                invitation.getVolumesList(),
-                                request.getClientKey()));
+                reply.setClientCertificate(certifyClient(host, invitation, request.getClientKey()));
             }
             if (!request.getMetadataKey().isEmpty()) {
                 reply.setMetadataCertificate(
-                        certify("metadata", Role.METADATA, List.of(), request.getMetadataKey()));
+                        certify("metadata", Role.METADATA, request.getMetadataKey()));
             }
             if (!request.getAdminKey().isEmpty()) {
                 reply.setAdminCertificate(
-                        certify(host + "-admin", Role.ADMIN, List.of(), request.getAdminKey()));
+                        certify(host + "-admin", Role.ADMIN, request.getAdminKey()));
             }
             return reply.build();
         }
 
-        private ByteString certify(String base, Role role, List<String> volumes, ByteString key)
+        /**
+         * The certificate of a limited host names its row, so the loss of the row gives no right.
+         */
+        private ByteString certifyClient(String host, InviteRequest invitation, ByteString key)
                 throws IOException {
+            String name = freeName(host + "-client");
+            String account = "";
+            if (invitation.hasRights()) {
+                account = Accounts.randomAccount();
+                hosts.add(new HostRow(name, account, rightsOf(invitation)));
+            }
+            var holder =
+                    new PeerIdentity(
+                            Role.CLIENT,
+                            name,
+                            "",
+                            clock.wallNs() / 1_000_000,
+                            new TreeSet<>(invitation.getVolumesList()),
+                            account);
+            return kept(authority.certify(holder, key.toByteArray()));
+        }
+
+        private ByteString certify(String base, Role role, ByteString key) throws IOException {
+            return kept(authority.certify(freeName(base), role, List.of(), key.toByteArray()));
+        }
+
+        private ByteString kept(X509Certificate certificate) throws IOException {
+            fresh.add(certificate);
+            return IssuedCertificates.encoded(certificate);
+        }
+
+        private String freeName(String base) {
             String name;
             do {
                 name = authority.freeName(base, names::contains);
                 names.add(name);
             } while (isKnown(name));
-            fresh.add(authority.certify(name, role, volumes, key.toByteArray()));
-            return IssuedCertificates.encoded(fresh.getLast());
+            return name;
         }
 
         private boolean isKnown(String name) {

@@ -93,11 +93,13 @@ public final class Dashboard {
     }
 
     private void guarded(OpenPort.Visit visit, WebCall call) throws IOException {
-        String method = call.path().equals("/action") ? "POST" : "GET";
+        String method = call.path().endsWith("action") ? "POST" : "GET";
         if (user(call) == null) {
             call.answer(401, "text/plain", "Log in with: keelfs dashboard\n");
         } else if (!call.method().equals(method)) {
             call.answer(405, "text/plain", method + " only\n");
+        } else if (method.equals("POST") && call.header(OWN_PAGE).isEmpty()) {
+            call.answer(403, "text/plain", "not from the dashboard\n");
         } else if (!visit.keep()) {
             call.answer(503, "text/plain", "too many pages are open\n");
         } else {
@@ -105,6 +107,9 @@ public final class Dashboard {
                 case "/history" -> history(call);
                 case "/events" -> events(call);
                 case "/action" -> action(call);
+                case "/people" -> new PeoplePage(calls).list(call);
+                case "/people-action" ->
+                        new PeoplePage(calls).act(call, done -> onDone(call, done));
                 default -> file(call);
             }
         }
@@ -188,22 +193,23 @@ public final class Dashboard {
     // ---- actions ----
 
     private void action(WebCall call) throws IOException {
-        if (call.header(OWN_PAGE).isEmpty()) {
-            call.answer(403, "text/plain", "not from the dashboard\n");
-            return;
-        }
+
         JsonNode wish = json.readTree(call.body());
         String what = wish.path("do").asText();
         String node = wish.path("node").asText();
         try {
             String message = act(what, node);
-            String done = Printable.of("%s: %s %s".formatted(user(call), what, node).strip());
-            LOG.info("Dashboard, {}", done);
-            monitor.lookSoon(done);
+            onDone(call, what + " " + node);
             call.answer(200, "text/plain", message + "\n");
         } catch (CompletionException | IllegalArgumentException e) {
             call.answer(409, "text/plain", e.getMessage() + "\n");
         }
+    }
+
+    private void onDone(WebCall call, String order) {
+        String done = Printable.of("%s: %s".formatted(user(call), order).strip());
+        LOG.info("Dashboard, {}", done);
+        monitor.lookSoon(done);
     }
 
     private String act(String what, String node) {

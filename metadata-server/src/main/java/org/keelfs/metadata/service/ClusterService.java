@@ -2,6 +2,7 @@ package org.keelfs.metadata.service;
 
 import java.util.List;
 import java.util.concurrent.Executor;
+import java.util.stream.Stream;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -13,6 +14,8 @@ import org.keelfs.metadata.log.MetadataGroup;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.PeopleLists;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.SessionId;
@@ -91,7 +94,7 @@ public final class ClusterService {
     public void addTo(RpcRoutes routes) {
         routes.add(RpcMethod.VOLUME, VolumeRequest.parser(), this::volume);
         routes.add(RpcMethod.HEAL, HealRequest.parser(), this::heal);
-        routes.add(RpcMethod.STATUS, StatusRequest.parser(), (rpc, _) -> status(rpc));
+        routes.add(RpcMethod.STATUS, StatusRequest.parser(), this::status);
         routes.add(
                 RpcMethod.DIAGNOSE,
                 DiagnoseRequest.parser(),
@@ -99,8 +102,15 @@ public final class ClusterService {
         routes.add(RpcMethod.EXPLAIN, ExplainRequest.parser(), blockers::explain);
     }
 
-    private void status(RpcRequest rpc) {
+    private void status(RpcRequest rpc, StatusRequest request) {
         var reply = status.read(rpc.role() == Role.ADMIN).toBuilder();
+        if (request.getRootHosts() && rpc.role() == Role.ADMIN) {
+            long nowMs = clock.wallNs() / 1_000_000;
+            reply.addAllRootHosts(
+                    log.read(
+                            tables ->
+                                    new PeopleLists(tables, nowMs).rootHosts(sessions.holders())));
+        }
         rpc.reply(reply.addAllMembers(group.status()).build());
     }
 
@@ -152,9 +162,13 @@ public final class ClusterService {
 
     /** The volumes that a caller may know of. */
     private List<VolumeRow> volumes(PeerIdentity caller) {
-        return log.read(tables -> tables.volumes()).stream()
-                .filter(row -> caller.mayUse(row.name()))
-                .toList();
+        return log.read(
+                tables -> {
+                    var accounts = new Accounts(tables);
+                    return tables.volumes().stream()
+                            .flatMap(row -> Stream.ofNullable(accounts.visible(caller, row)))
+                            .toList();
+                });
     }
 
     private static VolumeReply volumeReply(List<VolumeRow> rows) {

@@ -29,6 +29,7 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.INVITE,
                     RpcMethod.BACKUP,
                     RpcMethod.REVOKE,
+                    RpcMethod.CHANGE_PEOPLE,
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);
 

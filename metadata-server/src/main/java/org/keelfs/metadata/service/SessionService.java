@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -21,6 +22,8 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.OpenWithRightsCommand;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
@@ -110,7 +113,7 @@ public final class SessionService {
                                         .filter(row -> row.name().equals(request.getVolume()))
                                         .findFirst()
                                         .orElse(null));
-        if (volume == null || !rpc.peer().identity().mayUse(volume.name())) {
+        if (volume == null || rightsOf(rpc, volume) == null) {
             rpc.reply(
                     OpenSessionReply.newBuilder()
                             .setErrno(org.keelfs.base.Errno.ENOENT.number())
@@ -120,7 +123,7 @@ public final class SessionService {
         }
         List<Session> before =
                 request.getReplacesPredecessor()
-                        ? sessions.ofMount(request.getMountId().toByteArray())
+                        ? sessions.ofMount(rpc.peer().subject(), request.getMountId().toByteArray())
                         : List.of();
         Set<Session> alive = new HashSet<>();
         List<CompletableFuture<Void>> asked =
@@ -213,12 +216,12 @@ public final class SessionService {
                             + " has too many sessions; those of dead mounts end after some minutes");
         }
         var command =
-                new OpenSessionCommand(
+                new OpenWithRightsCommand(
+                        rpc.peer().identity(),
+                        subject.toByteArray(),
                         request.getVolume(),
                         request.getMountId().toByteArray(),
-                        subject.toByteArray(),
-                        terms.leaseTermMs(),
-                        SessionRights.ROOT);
+                        terms.leaseTermMs());
         return log.submitSynced(command)
                 .whenCompleteAsync(
                         (_, failure) -> {
@@ -229,11 +232,23 @@ public final class SessionService {
                         executor);
     }
 
+    private @Nullable SessionRights rightsOf(RpcRequest rpc, VolumeRow volume) {
+        return log.read(
+                tables -> new Accounts(tables).rightsOf(rpc.peer().identity(), volume.name()));
+    }
+
     private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
         SessionId id = opened.session().id();
         leases.open(id);
         Session session = sessions.add(opened.session());
         sessions.release(session.subject());
+        SessionRights present = rightsOf(rpc, opened.volume());
+        if (present == null || !present.includes(session.rights())) {
+            // The change came after the session's row, and its search for lost rights may be over.
+            leases.evictNow(id, "it has lost a right");
+            rpc.fail(RpcStatus.BUSY, "the rights have just changed");
+            return;
+        }
         attach(session, rpc.peer());
         String more = limited.admit(List.of("opened", rpc.peer().subject()));
         if (more != null) {

@@ -197,8 +197,10 @@ public final class Sessions {
                 .toList();
     }
 
-    /** The sessions of this mount. */
-    public List<Session> ofMount(byte[] mountId) {
-        return open.values().stream().filter(s -> Arrays.equals(s.mountId, mountId)).toList();
+    /** The sessions of this mount. Another certificate cannot end them by copying the identity. */
+    public List<Session> ofMount(ByteString subject, byte[] mountId) {
+        return open.values().stream()
+                .filter(s -> s.subject.equals(subject) && Arrays.equals(s.mountId, mountId))
+                .toList();
     }
 }

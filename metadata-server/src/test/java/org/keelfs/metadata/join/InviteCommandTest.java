@@ -60,7 +60,7 @@ final class InviteCommandTest {
                         MINUTE_MS,
                         new byte[] {1},
                         new byte[0]);
-        var admit = new AdmitCommand(used, List.of(), List.of());
+        var admit = new AdmitCommand(used, List.of(), List.of(), List.of());
         assertTrue(admit.apply(tables));
         assertFalse(invite(1, 1).apply(tables));
         assertThrows(FsException.class, () -> admit.apply(tables));

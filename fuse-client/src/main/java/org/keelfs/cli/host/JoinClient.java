@@ -1,7 +1,10 @@
-package org.keelfs.cli.cluster;
+package org.keelfs.cli.host;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -10,22 +13,22 @@ import java.util.concurrent.TimeUnit;
 import javax.net.ssl.SSLHandshakeException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
-import org.keelfs.cli.host.ConfigFiles;
-import org.keelfs.cli.host.ThisHost;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.join.JoinConnection;
 import org.keelfs.join.JoinToken;
+import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * Brings the request of a host that joins to the leading metadata server. A repeated request gets
- * the same certificates, so the request is sent again after every failure. Not thread-safe.
+ * Brings the request of a host that joins, or of a login, to the leading metadata server. A
+ * repeated request gets the same certificates, so the request is sent again after every failure.
+ * Not thread-safe.
  */
-final class JoinClient {
+public final class JoinClient {
     private static final int TIMEOUT_MS = 10_000;
 
     /** Long enough for an election, and for the storage nodes to register with the new leader. */
@@ -47,9 +50,9 @@ final class JoinClient {
      * @param leaderHost as this host reaches the leader
      * @param ownAddress of this host, as the leader sees it
      */
-    record Admitted(JoinReply reply, String leaderHost, String ownAddress) {
+    public record Admitted(JoinReply reply, String leaderHost, String ownAddress) {
         /** The leader's port for mounts, nodes and commands. */
-        ConfigFiles.Metadata leader() throws IOException {
+        public ConfigFiles.Metadata leader() throws IOException {
             MetadataMember leader =
                     leaderOf(reply.getGroup())
                             .orElseThrow(() -> new IOException("the server names no leader"));
@@ -57,13 +60,13 @@ final class JoinClient {
         }
     }
 
-    JoinClient(JoinToken token) {
+    public JoinClient(JoinToken token) {
         this.token = token;
         this.servers = new LinkedHashSet<>(token.servers());
     }
 
     /** Throws a {@link CliException} when the leader refuses, or when no leader answers. */
-    Admitted ask(JoinRequest request) throws IOException, InterruptedException {
+    public Admitted ask(JoinRequest request) throws IOException, InterruptedException {
         long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(PATIENCE_SECONDS);
         while (true) {
             Map<InetSocketAddress, String> outcomes = new LinkedHashMap<>();
@@ -126,7 +129,7 @@ final class JoinClient {
         }
     }
 
-    static InetSocketAddress joinPortOf(MetadataMember member) {
+    public static InetSocketAddress joinPortOf(MetadataMember member) {
         return InetSocketAddress.createUnresolved(member.getHost(), member.getJoinPort());
     }
 
@@ -134,5 +137,14 @@ final class JoinClient {
         return group.getMembersList().stream()
                 .filter(each -> each.getName().equals(group.getLeader()))
                 .findAny();
+    }
+
+    /** A certificate of a reply. */
+    public static X509Certificate certificate(ByteString encoded) throws IOException {
+        try {
+            return TlsIdentity.certificateOf(encoded.toByteArray());
+        } catch (CertificateException e) {
+            throw new IOException("the server sent an unusable certificate", e);
+        }
     }
 }

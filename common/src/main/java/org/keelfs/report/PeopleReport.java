@@ -1,0 +1,122 @@
+package org.keelfs.report;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.PeopleProto.HostStatus;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.PeopleList;
+import org.keelfs.wire.proto.PeopleProto.RoleStatus;
+import org.keelfs.wire.proto.PeopleProto.UserStatus;
+
+/**
+ * The listings of users, groups, roles and hosts, for the command line and the dashboard. Names of
+ * fields stay; new ones may come.
+ *
+ * @param server answers LIST_PEOPLE
+ */
+public record PeopleReport(Function<ListPeopleRequest, ListPeopleReply> server) {
+    /**
+     * @param state invited, expired (her token has), active or disabled
+     */
+    public record ListedUser(String name, long uid, String state, List<String> groups) {
+        /** The user of a message. */
+        public static ListedUser of(UserStatus user) {
+            return new ListedUser(
+                    user.getName(),
+                    Integer.toUnsignedLong(user.getUid()),
+                    user.getState(),
+                    List.copyOf(user.getGroupsList()));
+        }
+    }
+
+    /** A group that is not the primary group of a user. */
+    public record ListedGroup(String name, long gid, List<String> members) {}
+
+    /**
+     * @param name of a user or a group
+     */
+    public record ListedRole(String name, String volume, String role) {
+        /** The role of a message. */
+        public static ListedRole of(RoleStatus role) {
+            return new ListedRole(
+                    role.getName(), role.getVolume(), word(RightsCodec.decode(role.getRole())));
+        }
+    }
+
+    /**
+     * @param role reader, writer, root, or none after a restore has lost its rights
+     */
+    public record ListedHost(String name, String role, String uids, String gids) {}
+
+    public List<ListedUser> users() {
+        return all(PeopleList.LIST_USERS, ListPeopleReply::getUsersList)
+                .map(ListedUser::of)
+                .toList();
+    }
+
+    public List<ListedGroup> groups() {
+        Map<String, List<String>> members = new HashMap<>();
+        for (ListedUser user : users()) {
+            user.groups()
+                    .forEach(
+                            group ->
+                                    members.computeIfAbsent(group, _ -> new ArrayList<>())
+                                            .add(user.name()));
+        }
+        return all(PeopleList.LIST_GROUPS, ListPeopleReply::getGroupsList)
+                .map(
+                        group ->
+                                new ListedGroup(
+                                        group.getName(),
+                                        Integer.toUnsignedLong(group.getId()),
+                                        members.getOrDefault(group.getName(), List.of())))
+                .toList();
+    }
+
+    public List<ListedRole> roles() {
+        return all(PeopleList.LIST_ROLES, ListPeopleReply::getRolesList)
+                .map(ListedRole::of)
+                .toList();
+    }
+
+    public List<ListedHost> hosts() {
+        return all(PeopleList.LIST_HOSTS, ListPeopleReply::getHostsList)
+                .map(PeopleReport::host)
+                .toList();
+    }
+
+    private static ListedHost host(HostStatus host) {
+        SessionRights rights = RightsCodec.decode(host.getRights());
+        return new ListedHost(
+                host.getName(),
+                host.hasRights() ? word(rights.role()) : "none",
+                rights.uids().toString(),
+                rights.gids().toString());
+    }
+
+    private static String word(VolumeRole role) {
+        return role.name().toLowerCase(Locale.ROOT);
+    }
+
+    private <T> Stream<T> all(PeopleList list, Function<ListPeopleReply, List<T>> entries) {
+        List<T> all = new ArrayList<>();
+        String after = "";
+        do {
+            ListPeopleReply page =
+                    server.apply(
+                            ListPeopleRequest.newBuilder().setList(list).setAfter(after).build());
+            all.addAll(entries.apply(page));
+            after = page.getNext();
+        } while (!after.isEmpty());
+        return all.stream();
+    }
+}

@@ -1,0 +1,91 @@
+package org.keelfs.cli.admin;
+
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.host.LoginClient;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.SecretInput;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.Keyring;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.PeopleProto.WalletValue;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+@Command(
+        name = "accept",
+        description =
+                "Puts the key of a volume into your wallet. Your other devices get it at their next login.")
+final class VolumeAccept implements Callable<Integer> {
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "TOKEN",
+            description =
+                    "From `keelfs volume grant`. Other users of this host can see a command line; without TOKEN the command asks for it.")
+    @Nullable String token;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "Has the token" + SecretInput.SOURCES)
+    @Nullable Path tokenFile;
+
+    @Option(
+            names = "--password-file",
+            paramLabel = "FILE",
+            description = "Has your password" + SecretInput.SOURCES)
+    @Nullable Path passwordFile;
+
+    @Override
+    public Integer call() throws Exception {
+        LoginFiles files = LoginFiles.ofThisUser();
+        WalletValue.Secret secret;
+        try (var server = AdminConnection.of(files)) {
+            secret = parse(SecretInput.token(token, tokenFile));
+            requireOpens(secret, VolumeCommand.find(server, secret.getVolume()));
+        }
+        var client = new LoginClient(files.address());
+        LoginClient.OpenWallet old =
+                client.open(client.secretOf(SecretInput.read(passwordFile, "password")));
+        var wallet = WalletValue.newBuilder().addSecrets(secret);
+        old.content().getSecretsList().stream()
+                .filter(each -> !each.getVolume().equals(secret.getVolume()))
+                .forEach(wallet::addSecrets);
+        client.replace(old, old.secret(), wallet.build());
+        files.keep(wallet.build());
+        System.err.println(
+                "your wallet has the key of the volume " + Printable.of(secret.getVolume()));
+        return ExitCode.OK;
+    }
+
+    private static WalletValue.Secret parse(String text) {
+        int colon = text.lastIndexOf(':');
+        if (colon < 1) {
+            throw new CliException(
+                    ExitCode.USAGE, "this is no complete token; `keelfs volume grant` prints one");
+        }
+        return WalletValue.Secret.newBuilder()
+                .setVolume(text.substring(0, colon))
+                .setPassword(text.substring(colon + 1))
+                .build();
+    }
+
+    /** A wrong token must not replace a good secret. */
+    private static void requireOpens(WalletValue.Secret secret, VolumeInfo volume) {
+        try {
+            var _ =
+                    Keyring.open(
+                            volume.getKeyring().toByteArray(),
+                            secret.getPasswordBytes().toByteArray());
+        } catch (FsException _) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "this token is incomplete, is for another user, or was replaced by a later one");
+        }
+    }
+}

@@ -1,0 +1,119 @@
+package org.keelfs.cli.host;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.util.List;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.LoginSecret;
+import org.keelfs.join.JoinToken;
+import org.keelfs.join.LoginToken;
+import org.keelfs.security.pki.KeyRequest;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
+import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.LoginRequest;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.PeopleProto.WalletValue;
+
+/**
+ * The calls of a person to the join port. Only proofs and the encrypted wallet leave this process.
+ *
+ * @param token names the user and the cluster
+ */
+public record LoginClient(LoginToken token) {
+    /** A wallet as it was read, and the secret that has opened it. */
+    public record OpenWallet(LoginSecret secret, ByteString encrypted, WalletValue content) {}
+
+    /** The secret of her password. */
+    public LoginSecret secretOf(byte[] password) {
+        return LoginSecret.ofPassword(password, token.cluster().authority(), token.user());
+    }
+
+    /** Fetches her wallet. */
+    public OpenWallet open(LoginSecret secret) throws IOException, InterruptedException {
+        ByteString encrypted = ask(request(secret)).reply().getWallet();
+        return new OpenWallet(secret, encrypted, decrypt(secret, encrypted));
+    }
+
+    /** Replaces her wallet, and her password with that of {@code next}. */
+    public void replace(OpenWallet old, LoginSecret next, WalletValue content)
+            throws IOException, InterruptedException {
+        var _ = ask(request(old.secret()).mergeLogin(change(old, next, content)));
+    }
+
+    /** Logs in with her password. */
+    public void logIn(LoginSecret password, LoginFiles files)
+            throws IOException, InterruptedException {
+        logIn(request(password), password, files);
+    }
+
+    /** Sets her first password, and logs in. */
+    public void logIn(OpenWallet ofToken, LoginSecret password, LoginFiles files)
+            throws IOException, InterruptedException {
+        logIn(
+                request(ofToken.secret()).mergeLogin(change(ofToken, password, ofToken.content())),
+                password,
+                files);
+    }
+
+    private void logIn(JoinRequest.Builder request, LoginSecret password, LoginFiles files)
+            throws IOException, InterruptedException {
+        KeyRequest key = KeyRequest.create();
+        JoinClient.Admitted admitted =
+                ask(request.setClientKey(ByteString.copyFrom(key.encoded())));
+        JoinReply reply = admitted.reply();
+        var identity =
+                new TlsIdentity(
+                        JoinClient.certificate(reply.getAuthority()),
+                        JoinClient.certificate(reply.getClientCertificate()),
+                        key.key());
+        files.keep(
+                address(reply.getGroup()),
+                admitted,
+                identity,
+                decrypt(password, reply.getWallet()));
+    }
+
+    /** Servers may have joined since the token was made. */
+    private LoginToken address(FindLeaderReply group) {
+        List<MetadataMember> open =
+                group.getMembersList().stream().filter(each -> each.getJoinPort() != 0).toList();
+        JoinToken cluster = token.cluster();
+        return (open.size() > 1
+                        ? LoginToken.of(token.user(), open, cluster.authority(), cluster.secret())
+                        : token)
+                .address();
+    }
+
+    private JoinRequest.Builder request(LoginSecret secret) {
+        return JoinRequest.newBuilder()
+                .setProof(ByteString.copyFrom(secret.proof()))
+                .setLogin(LoginRequest.newBuilder().setName(token.user()));
+    }
+
+    private static LoginRequest change(OpenWallet old, LoginSecret next, WalletValue content) {
+        byte[] wallet = next.encrypt(content.toByteArray());
+        if (wallet.length > MessageLimits.WALLET_BYTES_MAX) {
+            throw new CliException(ExitCode.FAILURE, "the wallet is full");
+        }
+        return LoginRequest.newBuilder()
+                .setNewProof(ByteString.copyFrom(next.proof()))
+                .setOldWallet(old.encrypted())
+                .setNewWallet(ByteString.copyFrom(wallet))
+                .build();
+    }
+
+    private JoinClient.Admitted ask(JoinRequest.Builder request)
+            throws IOException, InterruptedException {
+        return new JoinClient(token.cluster()).ask(request.build());
+    }
+
+    private static WalletValue decrypt(LoginSecret secret, ByteString wallet) throws IOException {
+        return wallet.isEmpty()
+                ? WalletValue.getDefaultInstance()
+                : WalletValue.parseFrom(secret.decrypt(wallet.toByteArray()));
+    }
+}

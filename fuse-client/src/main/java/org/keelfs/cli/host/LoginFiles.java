@@ -1,0 +1,168 @@
+package org.keelfs.cli.host;
+
+import java.io.IOException;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Instant;
+import java.util.List;
+import java.util.stream.Stream;
+import org.keelfs.base.AtomicFile;
+import org.keelfs.base.FileTrees;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.join.LoginToken;
+import org.keelfs.rpc.MemberList;
+import org.keelfs.security.pki.PemFile;
+import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
+import org.keelfs.wire.proto.PeopleProto.WalletValue;
+
+/**
+ * What a login keeps on this device, for the user of this process only.
+ *
+ * <pre>
+ * login.yaml     the address for the next login, and that of the metadata server
+ * ca.crt, user.crt, user.key
+ * volumes/NAME   the secret that opens her key slot of this volume
+ * mounts/        identities of mounts
+ * </pre>
+ */
+public record LoginFiles(Path directory) {
+    /** {@code keelfs} in XDG_CONFIG_HOME, or in ~/.config. */
+    public static LoginFiles ofThisUser() {
+        String config = System.getenv().getOrDefault("XDG_CONFIG_HOME", "");
+        String home = System.getenv().getOrDefault("HOME", System.getProperty("user.home", ""));
+        Path parent = config.isEmpty() ? Path.of(home, ".config") : Path.of(config);
+        return new LoginFiles(parent.toAbsolutePath().resolve("keelfs"));
+    }
+
+    public Path ca() {
+        return directory.resolve("ca.crt");
+    }
+
+    public Path cert() {
+        return directory.resolve("user.crt");
+    }
+
+    public Path key() {
+        return directory.resolve("user.key");
+    }
+
+    /** The parent of the state directories of her mounts. */
+    public Path mounts() {
+        return directory.resolve("mounts");
+    }
+
+    private Path settings() {
+        return directory.resolve("login.yaml");
+    }
+
+    private Path secrets() {
+        return directory.resolve("volumes");
+    }
+
+    /** The file with the secret of a volume. */
+    public Path secret(String volume) {
+        return secrets()
+                .resolve(URLEncoder.encode(volume, StandardCharsets.UTF_8).replace(".", "%2E"));
+    }
+
+    public boolean isLoggedIn() {
+        return Files.exists(cert());
+    }
+
+    /** The end of the login. Throws if there is no login, or if it has ended. */
+    public Instant validUntil() throws IOException {
+        if (!isLoggedIn()) {
+            throw new CliException(ExitCode.REFUSED, "you are not logged in: run `keelfs login`");
+        }
+        Instant end = TlsIdentity.readCertificate(cert()).getNotAfter().toInstant();
+        if (end.isBefore(Instant.now())) {
+            throw new CliException(ExitCode.REFUSED, "your login has expired: run `keelfs login`");
+        }
+        return end;
+    }
+
+    /** The user and the cluster of the last login. They outlive a logout. */
+    public LoginToken address() {
+        String address = ConfigFiles.setting(settings(), "address");
+        if (address.isEmpty()) {
+            throw new CliException(
+                    ExitCode.USAGE, "nobody has logged in here yet: run `keelfs login TOKEN`");
+        }
+        return LoginToken.decode(address);
+    }
+
+    public ConfigFiles.Metadata server() {
+        return new ConfigFiles.Metadata(
+                ConfigFiles.setting(settings(), "metadata-host"),
+                Integer.parseInt(ConfigFiles.setting(settings(), "metadata-port")));
+    }
+
+    /** The volumes whose secrets are here, by name. */
+    public List<String> volumes() throws IOException {
+        if (!Files.isDirectory(secrets())) {
+            return List.of();
+        }
+        try (Stream<Path> files = Files.list(secrets())) {
+            return files.map(
+                            file ->
+                                    URLDecoder.decode(
+                                            String.valueOf(file.getFileName()),
+                                            StandardCharsets.UTF_8))
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    /** Makes the directory. A login calls this before it uses its token up. */
+    public void prepare() throws IOException {
+        Files.createDirectories(directory);
+        Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
+    }
+
+    /** Replaces the login. The certificate comes last: it marks the login as complete. */
+    void keep(
+            LoginToken address,
+            JoinClient.Admitted admitted,
+            TlsIdentity identity,
+            WalletValue wallet)
+            throws IOException {
+        logOut();
+        String text =
+                "# `keelfs login` writes this file.\naddress: "
+                        + ConfigFiles.quoted(address.encoded())
+                        + "\n"
+                        + admitted.leader().lines()
+                        + "\n";
+        AtomicFile.write(settings(), text.getBytes(StandardCharsets.UTF_8), "rw-------");
+        FindLeaderReply group = admitted.reply().getGroup();
+        MemberList.write(
+                MemberList.fileBeside(cert()),
+                group.getMembersCount() > 1 ? group.getMembersList() : List.of());
+        keep(wallet);
+        PemFile.write(ca(), identity.authority());
+        PemFile.write(key(), identity.key());
+        PemFile.write(cert(), identity.certificate());
+    }
+
+    /** Writes the secrets of a wallet. */
+    public void keep(WalletValue wallet) throws IOException {
+        Files.createDirectories(secrets());
+        for (WalletValue.Secret each : wallet.getSecretsList()) {
+            AtomicFile.write(
+                    secret(each.getVolume()), each.getPasswordBytes().toByteArray(), "rw-------");
+        }
+    }
+
+    /** Deletes the certificate, its key and the secrets of the volumes. */
+    public void logOut() throws IOException {
+        Files.deleteIfExists(cert());
+        Files.deleteIfExists(key());
+        FileTrees.delete(secrets());
+    }
+}

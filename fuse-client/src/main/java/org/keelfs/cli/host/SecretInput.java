@@ -1,0 +1,97 @@
+package org.keelfs.cli.host;
+
+import java.io.ByteArrayOutputStream;
+import java.io.Console;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.config.SecretFile;
+
+/**
+ * Reads passwords and tokens from a file, from standard input, or from the terminal without an
+ * echo.
+ */
+public final class SecretInput {
+    /** The minimum of NIST SP 800-63B for a password that a person chooses. */
+    private static final int PASSWORD_BYTES_MIN = 8;
+
+    private static final int LINE_BYTES_MAX = 8_192;
+
+    /** The description of an option that names such a file. */
+    public static final String SOURCES =
+            " in its first line; '-': the next line of standard input.";
+
+    private SecretInput() {}
+
+    /**
+     * Reads one line.
+     *
+     * @param file "-": standard input. Null: the terminal, or standard input without one
+     * @param what for the prompt
+     */
+    public static byte[] read(@Nullable Path file, String what) throws IOException {
+        Console terminal = System.console();
+        byte[] line;
+        if (file == null && terminal != null) {
+            char[] typed = terminal.readPassword("%s: ", what);
+            line = typed == null ? new byte[0] : new String(typed).getBytes(StandardCharsets.UTF_8);
+        } else if (file == null || file.toString().equals("-")) {
+            line = firstLine(System.in);
+        } else {
+            SecretFile.requirePrivate(file);
+            try (InputStream in = Files.newInputStream(file)) {
+                line = firstLine(in);
+            }
+        }
+        if (line.length == 0) {
+            throw new CliException(ExitCode.USAGE, "no " + what + " was given");
+        }
+        return line;
+    }
+
+    /** A token from the command line, or else as {@link #read} gets it. */
+    public static String token(@Nullable String given, @Nullable Path file) throws IOException {
+        if (given != null && file != null) {
+            throw new CliException(ExitCode.USAGE, "give TOKEN or --token-file, not both");
+        }
+        return given != null
+                ? given
+                : new String(read(file, "token"), StandardCharsets.UTF_8).strip();
+    }
+
+    /** A password to set. The terminal asks twice. */
+    public static byte[] newPassword(@Nullable Path file) throws IOException {
+        byte[] password = read(file, "new password");
+        if (password.length < PASSWORD_BYTES_MIN) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "a password has at least " + PASSWORD_BYTES_MIN + " characters");
+        }
+        if (file == null
+                && System.console() != null
+                && !Arrays.equals(password, read(null, "repeated password"))) {
+            throw new CliException(ExitCode.USAGE, "the two passwords differ");
+        }
+        return password;
+    }
+
+    private static byte[] firstLine(InputStream in) throws IOException {
+        var line = new ByteArrayOutputStream();
+        for (int next = in.read(); next >= 0 && next != '\n'; next = in.read()) {
+            if (line.size() == LINE_BYTES_MAX) {
+                throw new CliException(
+                        ExitCode.USAGE, "the line is too long for a password or a token");
+            }
+            if (next != '\r') {
+                line.write(next);
+            }
+        }
+        return line.toByteArray();
+    }
+}

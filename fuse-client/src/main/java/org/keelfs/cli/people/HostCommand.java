@@ -1,0 +1,61 @@
+package org.keelfs.cli.people;
+
+import java.util.List;
+import org.keelfs.cli.admin.HostRights;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.report.PeopleReport;
+import org.keelfs.wire.proto.MetadataProto.RightsValue;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs host}. */
+@Command(
+        name = "host",
+        description = "Shows and limits the rights of the hosts that mount.",
+        subcommands = {HostCommand.ListAll.class, HostCommand.SetRights.class})
+public final class HostCommand {
+    @Command(name = "list", description = "Lists the hosts with their roles and ids.")
+    static final class ListAll extends PeopleListing<PeopleReport.ListedHost> {
+        ListAll() {
+            super(
+                    PeopleReport::hosts,
+                    each -> List.of(each.name(), each.role(), each.uids(), each.gids()),
+                    "NAME",
+                    "ROLE",
+                    "UIDS",
+                    "GIDS");
+        }
+    }
+
+    @Command(
+            name = "set",
+            description = {
+                "Sets the role and the ids of a host. A gain counts from the next mount.",
+                PeopleChange.LOSS
+            })
+    static final class SetRights extends PeopleChange {
+        @Parameters(
+                index = "0",
+                paramLabel = "HOST",
+                description = "Name in its certificate, as `keelfs host list` shows it.")
+        String name = "";
+
+        @Mixin HostRights rights = new HostRights();
+
+        @Override
+        ChangePeopleRequest.Builder request() {
+            RightsValue value = rights.value();
+            if (value == null) {
+                throw new CliException(ExitCode.USAGE, "--role is missing");
+            }
+            return of(PeopleAction.HOST_SET, name)
+                    .setRole(value.getRole())
+                    .addAllUids(value.getUidsList())
+                    .addAllGids(value.getGidsList());
+        }
+    }
+}

@@ -1,0 +1,75 @@
+package org.keelfs.cli.people;
+
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.host.LoginClient;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.SecretInput;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.LoginSecret;
+import org.keelfs.join.LoginToken;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs login}. */
+@Command(
+        name = "login",
+        description = {
+            "Logs you in on this device. The first login sets your password.",
+            "`put`, `get`, `ls`, `mount` and `block` then work without options. The login ends after 30 days without use."
+        })
+public final class LogInCommand implements Callable<Integer> {
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "TOKEN",
+            description =
+                    "From `keelfs user add`, or the address that `keelfs whoami` prints; default: that of the last login here.")
+    @Nullable String token;
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "Has the token" + SecretInput.SOURCES)
+    @Nullable Path tokenFile;
+
+    @Option(
+            names = "--password-file",
+            paramLabel = "FILE",
+            description = "Has your password" + SecretInput.SOURCES)
+    @Nullable Path passwordFile;
+
+    @Option(
+            names = "--with-password",
+            description =
+                    "The token is used already: take only its address, and log in with the password.")
+    boolean withPassword;
+
+    @Override
+    public Integer call() throws Exception {
+        LoginFiles files = LoginFiles.ofThisUser();
+        LoginToken given =
+                token == null && tokenFile == null
+                        ? files.address()
+                        : LoginToken.decode(SecretInput.token(token, tokenFile));
+        files.prepare();
+        var client = new LoginClient(given);
+        if (given.hasSecret() && !withPassword) {
+            LoginClient.OpenWallet wallet = client.open(new LoginSecret(given.cluster().secret()));
+            client.logIn(wallet, client.secretOf(SecretInput.newPassword(passwordFile)), files);
+        } else {
+            client.logIn(client.secretOf(SecretInput.read(passwordFile, "password")), files);
+        }
+        List<String> volumes = files.volumes();
+        System.err.printf(
+                "logged in as %s, with %s%n",
+                given.user(),
+                volumes.isEmpty()
+                        ? "no key of a volume yet"
+                        : "the keys of " + Printable.of(String.join(", ", volumes)));
+        return ExitCode.OK;
+    }
+}

@@ -1,0 +1,42 @@
+package org.keelfs.cli.people;
+
+import java.util.concurrent.Callable;
+import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+import picocli.CommandLine.Mixin;
+
+/** A command that sends one change to the metadata server. */
+abstract class PeopleChange implements Callable<Integer> {
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    /** The help of a command that takes a right away. */
+    static final String LOSS =
+            "Mounts that lose a right are evicted, and lose their unsent changes.";
+
+    static ChangePeopleRequest.Builder of(PeopleAction action, String name) {
+        return ChangePeopleRequest.newBuilder().setAction(action).setName(name);
+    }
+
+    /** Reads the value of --uid or --gid. */
+    static int id(String text) {
+        try {
+            return Integer.parseUnsignedInt(text);
+        } catch (NumberFormatException _) {
+            throw new CliException(ExitCode.USAGE, "'" + text + "' is no uid or gid");
+        }
+    }
+
+    abstract ChangePeopleRequest.Builder request();
+
+    @Override
+    public Integer call() throws Exception {
+        ChangePeopleRequest.Builder request = request();
+        try (var server = admin.connect()) {
+            var _ = server.changePeople(request);
+        }
+        return ExitCode.OK;
+    }
+}

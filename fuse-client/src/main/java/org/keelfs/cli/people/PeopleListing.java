@@ -1,0 +1,57 @@
+package org.keelfs.cli.people;
+
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.report.PeopleReport;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/**
+ * A command that prints a table, or JSON.
+ *
+ * @param <T> one line
+ */
+abstract class PeopleListing<T> implements Callable<Integer> {
+    @Mixin AdminOptions admin = new AdminOptions();
+
+    @Option(names = "--json", description = "Print a JSON array.")
+    boolean json;
+
+    private final Function<PeopleReport, List<T>> lines;
+    private final Function<T, List<Object>> cells;
+    private final Table table;
+
+    PeopleListing(
+            Function<PeopleReport, List<T>> lines,
+            Function<T, List<Object>> cells,
+            String... titles) {
+        this.lines = lines;
+        this.cells = cells;
+        this.table = new Table().left(titles);
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        List<T> all;
+        try (var server = admin.connect()) {
+            all = lines.apply(server.people());
+        }
+        if (json) {
+            JsonOutput.print(all);
+        } else {
+            all.forEach(
+                    line ->
+                            table.add(
+                                    cells.apply(line).stream()
+                                            .map(cell -> cell.equals("") ? "-" : cell)
+                                            .toArray()));
+            table.print();
+        }
+        return ExitCode.OK;
+    }
+}

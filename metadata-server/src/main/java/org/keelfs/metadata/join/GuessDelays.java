@@ -1,0 +1,54 @@
+package org.keelfs.metadata.join;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.Map;
+import org.keelfs.base.BoundedMap;
+
+/**
+ * Slows down the guessing of passwords. A delay holds for one name and one address, so a stranger
+ * cannot lock a user out from elsewhere. Known and unknown names are treated alike. Thread-safe.
+ */
+final class GuessDelays {
+    /** Typing errors cost nothing. */
+    private static final int FREE_ATTEMPTS = 3;
+
+    private static final long FIRST_DELAY_MS = 1_000;
+
+    /** The delay doubles up to 64 s: about 1,350 guesses a day. */
+    private static final int DOUBLINGS_MAX = 6;
+
+    /** About 5 MB. So many other attempts make the server forget a delay. */
+    private static final int ENTRIES_MAX = 20_000;
+
+    private record Attempts(int count, long nextMs) {}
+
+    @GuardedBy("this")
+    private final Map<String, Attempts> attempts = BoundedMap.lru(ENTRIES_MAX);
+
+    /**
+     * Counts an attempt as a wrong one, until {@link #onRight} follows.
+     *
+     * @param nowMs of a monotonic clock
+     * @return 0 if the proof may be checked, else the milliseconds to wait
+     */
+    synchronized long begin(String user, String address, long nowMs) {
+        String key = keyOf(user, address);
+        Attempts last = attempts.getOrDefault(key, new Attempts(0, nowMs));
+        if (last.nextMs > nowMs) {
+            return last.nextMs - nowMs;
+        }
+        int count = Math.min(last.count + 1, FREE_ATTEMPTS + DOUBLINGS_MAX);
+        long delayMs = count < FREE_ATTEMPTS ? 0 : FIRST_DELAY_MS << (count - FREE_ATTEMPTS);
+        attempts.put(key, new Attempts(count, nowMs + delayMs));
+        return 0;
+    }
+
+    synchronized void onRight(String user, String address) {
+        attempts.remove(keyOf(user, address));
+    }
+
+    /** One host has a whole /64 of IPv6: the first four groups of an address. */
+    private static String keyOf(String user, String address) {
+        return address.replaceFirst("^(([0-9a-f]+:){4}).*", "$1") + " " + user;
+    }
+}

@@ -1,0 +1,131 @@
+package org.keelfs.metadata.join;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.security.MessageDigest;
+import java.util.function.BooleanSupplier;
+import org.keelfs.base.Clock;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.LoginCommand;
+import org.keelfs.namespace.LoginRow;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.security.pki.CertificateAuthority;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.wire.proto.MetadataProto.JoinReply;
+import org.keelfs.wire.proto.MetadataProto.JoinRequest;
+import org.keelfs.wire.proto.MetadataProto.LoginRequest;
+
+/**
+ * Gives people their certificates and wallets, during one term. Every request needs the proof of
+ * the password or of the token: a stolen certificate changes nothing here. Thread-safe.
+ */
+public final class LoginService {
+    private static final int PROOF_BYTES = 32;
+
+    private final IssuedCertificates issued;
+    private final BooleanSupplier ready;
+    private final Clock clock;
+    private final AuditSink audit;
+    private final GuessDelays delays = new GuessDelays();
+
+    /**
+     * @param ready whether the tables are known to be no older copy; runs on the service's executor
+     */
+    public LoginService(
+            IssuedCertificates issued, BooleanSupplier ready, Clock clock, AuditSink audit) {
+        this.issued = issued;
+        this.ready = ready;
+        this.clock = clock;
+        this.audit = audit;
+    }
+
+    /**
+     * @param from address of the caller
+     */
+    JoinReply login(JoinRequest request, String from) {
+        String who = PeerIdentity.nameOfPerson(request.getLogin().getName());
+        try {
+            if (!issued.read(_ -> ready.getAsBoolean())) {
+                return JoinReply.newBuilder().setRetry(true).build();
+            }
+            JoinReply reply = admit(request, checkedHash(request, from));
+            audit.onEvent(who, "login", purpose(request) + " from " + from, null);
+            return reply;
+        } catch (FsException | IOException e) {
+            audit.onEvent(who, "login", "from " + from + ": " + e.getMessage(), Errno.EACCES);
+            return JoinReply.newBuilder().setRefused(String.valueOf(e.getMessage())).build();
+        } catch (RpcException _) {
+            return JoinReply.newBuilder().setRetry(true).build();
+        }
+    }
+
+    private static String purpose(JoinRequest request) {
+        LoginRequest login = request.getLogin();
+        if (login.getNewProof().isEmpty()) {
+            return request.getClientKey().isEmpty() ? "reads the wallet" : "gets a certificate";
+        }
+        return login.getNewProof().equals(request.getProof())
+                ? "changes the wallet"
+                : "sets the password";
+    }
+
+    /**
+     * Returns the stored hash that the request has a proof of. A repeated change of the password
+     * has the new proof.
+     */
+    private byte[] checkedHash(JoinRequest request, String from) {
+        LoginRequest login = request.getLogin();
+        LoginRow row = issued.read(tables -> tables.people().login(login.getName()));
+        long waitMs = delays.begin(login.getName(), from, clock.nanoTime() / 1_000_000);
+        if (waitMs > 0) {
+            throw new FsException(
+                    Errno.EACCES,
+                    "too many wrong passwords: try again in %d s"
+                            .formatted(Math.ceilDiv(waitMs, 1_000)));
+        }
+        byte[] stored = row == null ? new byte[PROOF_BYTES] : row.proofHash();
+        boolean right =
+                isProofOf(request.getProof(), stored) || isProofOf(login.getNewProof(), stored);
+        if (row == null || !right || (row.tokenUntilMs() != 0 && row.tokenUntilMs() <= nowMs())) {
+            throw new FsException(
+                    Errno.EACCES, "wrong name or password, or a token that is used or too old");
+        }
+        delays.onRight(login.getName(), from);
+        return stored;
+    }
+
+    private static boolean isProofOf(ByteString proof, byte[] hash) {
+        return proof.size() == PROOF_BYTES && MessageDigest.isEqual(Accounts.hashOf(proof), hash);
+    }
+
+    private JoinReply admit(JoinRequest request, byte[] checked) throws IOException {
+        int newProofBytes = request.getLogin().getNewProof().size();
+        if (newProofBytes != 0 && newProofBytes != PROOF_BYTES) {
+            throw new IOException("a proof has " + PROOF_BYTES + " bytes");
+        }
+        CertificateAuthority authority = issued.authorityOrThrow();
+        LoginCommand.LoggedIn user =
+                issued.commit(new LoginCommand(request.getLogin(), checked, nowMs()));
+        var reply =
+                JoinReply.newBuilder()
+                        .setAuthority(IssuedCertificates.encoded(authority.certificate()))
+                        .setWallet(ByteString.copyFrom(user.wallet()));
+        if (!request.getClientKey().isEmpty()) {
+            if (!user.hasPassword()) {
+                throw new IOException("the first login has to set a password");
+            }
+            reply.setClientCertificate(
+                    IssuedCertificates.encoded(
+                            authority.certify(
+                                    user.holder(), request.getClientKey().toByteArray())));
+        }
+        return reply.build();
+    }
+
+    private long nowMs() {
+        return clock.wallNs() / 1_000_000;
+    }
+}

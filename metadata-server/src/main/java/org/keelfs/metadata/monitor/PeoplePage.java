@@ -1,0 +1,132 @@
+package org.keelfs.metadata.monitor;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.util.Locale;
+import java.util.Map;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+import org.keelfs.base.Futures;
+import org.keelfs.crypto.LoginSecret;
+import org.keelfs.crypto.OneTimeSecret;
+import org.keelfs.join.LoginToken;
+import org.keelfs.metadata.people.ChangePeopleCommand;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.port.WebCall;
+import org.keelfs.report.PeopleReport;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
+import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+
+/**
+ * The dashboard's calls about users, groups and roles. No password and no key of a volume passes
+ * here. Thread-safe.
+ */
+final class PeoplePage {
+    /** A reset of a password or a grant needs the key of a volume, which no server has. */
+    private static final Map<String, PeopleAction> ORDERS =
+            Map.of(
+                    "user-add",
+                    PeopleAction.USER_ADD,
+                    "user-disable",
+                    PeopleAction.USER_DISABLE,
+                    "user-enable",
+                    PeopleAction.USER_ENABLE,
+                    "user-remove",
+                    PeopleAction.USER_REMOVE,
+                    "group-add",
+                    PeopleAction.GROUP_ADD,
+                    "group-remove",
+                    PeopleAction.GROUP_REMOVE,
+                    "group-join",
+                    PeopleAction.GROUP_JOIN,
+                    "group-leave",
+                    PeopleAction.GROUP_LEAVE,
+                    "role-grant",
+                    PeopleAction.ROLE_GRANT,
+                    "role-revoke",
+                    PeopleAction.ROLE_REVOKE);
+
+    private final ObjectMapper json = new ObjectMapper();
+    private final OwnCalls calls;
+
+    PeoplePage(OwnCalls calls) {
+        this.calls = calls;
+    }
+
+    void list(WebCall call) throws IOException {
+        var report =
+                new PeopleReport(
+                        request ->
+                                calls.call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.class));
+        call.answer(
+                200,
+                "application/json",
+                json.writeValueAsBytes(
+                        Map.of(
+                                "users",
+                                report.users(),
+                                "groups",
+                                report.groups(),
+                                "roles",
+                                report.roles(),
+                                "hosts",
+                                report.hosts())));
+    }
+
+    /**
+     * @param onDone gets the order in words
+     */
+    void act(WebCall call, Consumer<String> onDone) throws IOException {
+        var token = OneTimeSecret.random();
+        try {
+            ChangePeopleRequest request = requestOf(json.readTree(call.body()), token);
+            ChangePeopleReply reply =
+                    calls.call(RpcMethod.CHANGE_PEOPLE, request, ChangePeopleReply.class);
+            if (reply.getErrno() != 0) {
+                throw new IllegalArgumentException(reply.getMessage());
+            }
+            String done = ChangePeopleCommand.describe(request);
+            onDone.accept(done);
+            String text = "Done: " + done + ".";
+            if (request.hasToken()) {
+                String host =
+                        call.header("Host").replaceFirst(":[0-9]+$", "").replaceAll("[\\[\\]]", "");
+                text +=
+                        " The token for her first login is shown only now: "
+                                + LoginToken.of(request.getName(), reply, host, token).encoded();
+            }
+            call.answer(200, "text/plain; charset=utf-8", text + "\n");
+        } catch (CompletionException | IllegalArgumentException e) {
+            call.answer(409, "text/plain; charset=utf-8", Futures.cause(e).getMessage() + "\n");
+        }
+    }
+
+    private static ChangePeopleRequest requestOf(JsonNode wish, OneTimeSecret token) {
+        PeopleAction action = ORDERS.get(wish.path("do").asText());
+        if (action == null) {
+            throw new IllegalArgumentException("unknown action");
+        }
+        var request =
+                ChangePeopleRequest.newBuilder()
+                        .setAction(action)
+                        .setName(wish.path("name").asText())
+                        .setGroup(wish.path("group").asText())
+                        .setVolume(wish.path("volume").asText());
+        if (action == PeopleAction.ROLE_GRANT) {
+            request.setRole(
+                    RightsCodec.encode(
+                            VolumeRole.valueOf(
+                                    wish.path("role").asText().toUpperCase(Locale.ROOT))));
+        }
+        if (action == PeopleAction.USER_ADD) {
+            request.getTokenBuilder().setProof(ByteString.copyFrom(new LoginSecret(token).proof()));
+        }
+        return request.build();
+    }
+}

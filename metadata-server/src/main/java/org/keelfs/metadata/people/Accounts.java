@@ -1,0 +1,135 @@
+package org.keelfs.metadata.people;
+
+import com.google.protobuf.ByteString;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Map;
+import java.util.UUID;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.IdRanges;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.GroupRow;
+import org.keelfs.namespace.HostRow;
+import org.keelfs.namespace.PeopleTables;
+import org.keelfs.namespace.PersonRow;
+import org.keelfs.namespace.RevocationRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+
+/** Tells the rights of hosts and people from their rows. Valid during one read of the tables. */
+public final class Accounts {
+    private final Tables tables;
+    private final PeopleTables rows;
+
+    /** Read at the first need: hosts need none. */
+    private @Nullable Map<String, Long> revokedUntilMs;
+
+    public Accounts(Tables tables) {
+        this.tables = tables;
+        this.rows = tables.people();
+    }
+
+    /** A new {@link PeerIdentity#account}. */
+    public static String randomAccount() {
+        return UUID.randomUUID().toString();
+    }
+
+    /** The hash of a proof that the rows keep. */
+    public static byte[] hashOf(ByteString proof) {
+        try {
+            return MessageDigest.getInstance("SHA-256").digest(proof.toByteArray());
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+    }
+
+    /** The rights of a certificate's holder in a volume. Null: the holder has none. */
+    public @Nullable SessionRights rightsOf(PeerIdentity holder, String volume) {
+        if (holder.role() == Role.PERSON) {
+            PersonRow person = personOf(holder);
+            return person == null ? null : rightsOf(person, volume);
+        }
+        return holder.mayUse(volume) ? rightsOfHost(holder.commonName(), holder.account()) : null;
+    }
+
+    /**
+     * The volume as this holder may see it, or null. A person gets her key slot in the place of the
+     * keyring, which would let her guess the volume's password.
+     */
+    public @Nullable VolumeRow visible(PeerIdentity holder, VolumeRow volume) {
+        if (holder.role() != Role.ADMIN && rightsOf(holder, volume.name()) == null) {
+            return null;
+        }
+        if (holder.role() != Role.PERSON) {
+            return volume;
+        }
+        byte[] slot = rows.slot(holder.user(), volume.name());
+        return volume.withKeyring(slot == null ? new byte[0] : slot);
+    }
+
+    /**
+     * The user whose certificate this is. Null: she is removed or disabled, or the login is void.
+     */
+    @Nullable PersonRow personOf(PeerIdentity holder) {
+        PersonRow person = rows.person(holder.user());
+        boolean valid =
+                person != null
+                        && person.account().equals(holder.account())
+                        && holder.issuedMs() >= person.enabledMs()
+                        && !isDisabled(person);
+        return valid ? person : null;
+    }
+
+    /** The highest role that she or one of her groups has, with her ids. Null: there is no role. */
+    @Nullable SessionRights rightsOf(PersonRow person, String volume) {
+        VolumeRole highest = rows.role(person.name(), volume);
+        IntStream.Builder gids = IntStream.builder().add(person.uid());
+        for (String name : person.groups()) {
+            GroupRow group = rows.group(name);
+            if (group != null) {
+                gids.add(group.gid());
+            }
+            VolumeRole role = rows.role(name, volume);
+            if (role != null && (highest == null || role.compareTo(highest) > 0)) {
+                highest = role;
+            }
+        }
+        return highest == null
+                ? null
+                : new SessionRights(
+                        highest,
+                        IdRanges.of(person.uid()),
+                        IdRanges.of(gids.build().toArray()),
+                        person.uid());
+    }
+
+    /**
+     * A certificate with an account never falls back to the role root: a restore may lose its row.
+     */
+    @Nullable SessionRights rightsOfHost(String name, String account) {
+        HostRow host = rows.host(name);
+        if (account.isEmpty()) {
+            return host == null ? SessionRights.ROOT : host.rights();
+        }
+        return host != null && host.account().equals(account) ? host.rights() : null;
+    }
+
+    boolean isDisabled(PersonRow person) {
+        return revokedUntilMs(PeerIdentity.nameOfPerson(person.name())) >= person.enabledMs();
+    }
+
+    /** Certificates of this name are refused up to this time of issue; -1: none is. */
+    long revokedUntilMs(String commonName) {
+        if (revokedUntilMs == null) {
+            revokedUntilMs =
+                    tables.revocations().stream()
+                            .collect(Collectors.toMap(RevocationRow::name, RevocationRow::untilMs));
+        }
+        return revokedUntilMs.getOrDefault(commonName, -1L);
+    }
+}

@@ -1,0 +1,88 @@
+package org.keelfs.metadata.people;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.model.IdRanges;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.Tables;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+
+/**
+ * Carries out an administrator's order about users, groups, roles or hosts.
+ *
+ * @param account for a new user; or that of the connected host of this name, else null
+ * @param nowMs milliseconds since 1970
+ */
+public record ChangePeopleCommand(ChangePeopleRequest request, @Nullable String account, long nowMs)
+        implements MetadataCommand<Boolean> {
+    /** The order in the words of the command line, without its secrets. */
+    public static String describe(ChangePeopleRequest request) {
+        var words = new ArrayList<String>();
+        words.add(request.getAction().name().toLowerCase(Locale.ROOT).replace('_', ' '));
+        words.addAll(List.of(request.getGroup(), request.getName(), request.getVolume()));
+        request.getSlotsList().forEach(slot -> words.add(slot.getVolume()));
+        if (request.hasRole()) {
+            words.add(RightsCodec.decode(request.getRole()).name().toLowerCase(Locale.ROOT));
+        }
+        if (request.getUidsCount() > 0) {
+            words.add("uids " + RightsCodec.decode(request.getUidsList()));
+        }
+        if (request.getGidsCount() > 0) {
+            words.add("gids " + RightsCodec.decode(request.getGidsList()));
+        }
+        words.removeIf(String::isEmpty);
+        return String.join(" ", words);
+    }
+
+    /** The rights of a host. EINVAL unless its role and its ids fit together. */
+    public static SessionRights hostRights(VolumeRole role, IdRanges uids, IdRanges gids) {
+        if (role == VolumeRole.ROOT) {
+            if (!uids.equals(IdRanges.NONE) || !gids.equals(IdRanges.NONE)) {
+                throw new FsException(
+                        Errno.EINVAL,
+                        "the role root speaks for all users: it takes no uids or gids");
+            }
+        } else if (uids.equals(IdRanges.NONE)) {
+            throw new FsException(Errno.EINVAL, "a reader or writer needs uids");
+        } else if (uids.contains(0) || gids.contains(0)) {
+            throw new FsException(Errno.EINVAL, "only the role root speaks for uid 0 or gid 0");
+        }
+        return new SessionRights(role, uids, gids, null);
+    }
+
+    @Override
+    public Boolean apply(Tables tables) {
+        byte[] id = request.getRequestId().toByteArray();
+        if (id.length > 0 && Arrays.equals(id, tables.people().lastChange())) {
+            return false;
+        }
+        var edit = new PeopleEdit(tables, request, nowMs);
+        switch (request.getAction()) {
+            case USER_ADD -> edit.addUser(Objects.requireNonNull(account));
+            case USER_DISABLE -> edit.disableUser();
+            case USER_ENABLE -> edit.enableUser();
+            case USER_PASSWD -> edit.resetPassword();
+            case USER_REMOVE -> edit.removeUser();
+            case GROUP_ADD -> edit.addGroup();
+            case GROUP_REMOVE -> edit.removeGroup();
+            case GROUP_JOIN -> edit.joinGroup();
+            case GROUP_LEAVE -> edit.leaveGroup();
+            case ROLE_GRANT -> edit.grantRole();
+            case ROLE_REVOKE -> edit.revokeRole();
+            case VOLUME_GRANT -> edit.grantKeys();
+            case HOST_SET -> edit.setHost(account);
+            case NO_ACTION, UNRECOGNIZED -> throw new FsException(Errno.EINVAL, "nothing asked");
+        }
+        tables.people().putLastChange(id);
+        return true;
+    }
+}

@@ -1,0 +1,41 @@
+package org.keelfs.metadata.people;
+
+import java.util.Objects;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.command.OpenSessionCommand;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.Tables;
+import org.keelfs.security.tls.PeerIdentity;
+
+/**
+ * Opens a session with the rights that its holder has at this place in the log. A volume without a
+ * right looks like one that does not exist.
+ *
+ * @param mountId not to be changed
+ * @param subject of the holder; not to be changed
+ */
+public record OpenWithRightsCommand(
+        PeerIdentity holder, byte[] subject, String volume, byte[] mountId, int leaseTermMs)
+        implements MetadataCommand<OpenSessionCommand.NewSession> {
+    @Override
+    public OpenSessionCommand.NewSession apply(Tables tables) {
+        var accounts = new Accounts(tables);
+        SessionRights rights = accounts.rightsOf(holder, volume);
+        if (rights == null) {
+            throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");
+        }
+        if (rights.isPerson() && tables.people().slot(holder.user(), volume) == null) {
+            throw new FsException(
+                    Errno.EACCES,
+                    "%s has no key of the volume '%s'; `keelfs volume grant` gives one"
+                            .formatted(holder.user(), volume));
+        }
+        var opened =
+                new OpenSessionCommand(volume, mountId, subject, leaseTermMs, rights).apply(tables);
+        return new OpenSessionCommand.NewSession(
+                opened.session(),
+                Objects.requireNonNull(accounts.visible(holder, opened.volume())));
+    }
+}

@@ -1,0 +1,299 @@
+package org.keelfs.metadata.people;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.TreeSet;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.join.LoginToken;
+import org.keelfs.metadata.command.RevokeCommand;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.CertificateRow;
+import org.keelfs.namespace.GroupRow;
+import org.keelfs.namespace.HostRow;
+import org.keelfs.namespace.LoginRow;
+import org.keelfs.namespace.PeopleTables;
+import org.keelfs.namespace.PersonRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.FirstToken;
+import org.keelfs.wire.proto.PeopleProto.KeySlot;
+
+/**
+ * The steps of one {@link ChangePeopleCommand}. Each throws an {@link FsException} to refuse it.
+ */
+final class PeopleEdit {
+    /**
+     * Ids that were ever drawn or chosen stay taken. Drawn ones lie above those of useradd(8), and
+     * below its subordinate ids.
+     */
+    private static final int FIRST_ID = 70_000;
+
+    /** The removal of a group and the search for lost rights read all users. */
+    static final int USERS_MAX = 10_000;
+
+    /** A week: a new colleague may start on Monday. */
+    private static final long TOKEN_MS = TimeUnit.DAYS.toMillis(7);
+
+    private static final int PROOF_BYTES = 32;
+
+    private final Tables tables;
+    private final PeopleTables rows;
+    private final Accounts accounts;
+    private final ChangePeopleRequest request;
+    private final String name;
+    private final long nowMs;
+
+    PeopleEdit(Tables tables, ChangePeopleRequest request, long nowMs) {
+        this.tables = tables;
+        this.rows = tables.people();
+        this.accounts = new Accounts(tables);
+        this.request = request;
+        this.name = request.getName();
+        this.nowMs = nowMs;
+    }
+
+    // ---- users ----
+
+    void addUser(String account) {
+        if (rows.personsAfter("", USERS_MAX).size() == USERS_MAX) {
+            throw new FsException(Errno.ENOSPC, "there are " + USERS_MAX + " users already");
+        }
+        rows.putPerson(new PersonRow(name, takeNameAndId(), account, afterRevocation(), List.of()));
+        putToken();
+        grantKeys();
+    }
+
+    void disableUser() {
+        long _ = revoke(person());
+    }
+
+    void enableUser() {
+        PersonRow person = person();
+        if (accounts.isDisabled(person)) {
+            rows.putPerson(person.withEnabledMs(afterRevocation()));
+        }
+    }
+
+    /** Ends her logins. Her wallet is lost with the password. A disabled user stays disabled. */
+    void resetPassword() {
+        PersonRow person = person();
+        if (!accounts.isDisabled(person)) {
+            rows.putPerson(person.withEnabledMs(revoke(person) + 1));
+        }
+        rows.deleteSlots(name);
+        putToken();
+        grantKeys();
+    }
+
+    void removeUser() {
+        long _ = revoke(person());
+        rows.deletePerson(name);
+    }
+
+    /**
+     * Returns the time up to which her certificates are revoked. An earlier leader's clock may have
+     * been ahead.
+     */
+    private long revoke(PersonRow person) {
+        LoginRow login = Objects.requireNonNull(rows.login(name));
+        long untilMs = Math.max(nowMs, Math.max(person.enabledMs(), login.issuedMs()));
+        var _ = new RevokeCommand(PeerIdentity.nameOfPerson(name), untilMs).apply(tables);
+        return untilMs;
+    }
+
+    private long afterRevocation() {
+        return Math.max(nowMs, accounts.revokedUntilMs(PeerIdentity.nameOfPerson(name)) + 1);
+    }
+
+    private void putToken() {
+        FirstToken token = request.getToken();
+        if (token.getProof().size() != PROOF_BYTES) {
+            throw new FsException(Errno.EINVAL, "the token is missing");
+        }
+        rows.putLogin(
+                name,
+                new LoginRow(
+                        Accounts.hashOf(token.getProof()),
+                        token.getWallet().toByteArray(),
+                        nowMs + TOKEN_MS,
+                        0));
+    }
+
+    void grantKeys() {
+        var _ = person();
+        for (KeySlot slot : request.getSlotsList()) {
+            requireVolume(slot.getVolume());
+            rows.putSlot(name, slot.getVolume(), slot.getKeyring().toByteArray());
+            if (request.hasRole()) {
+                rows.putRole(name, slot.getVolume(), role());
+            }
+        }
+    }
+
+    private PersonRow person() {
+        PersonRow person = rows.person(name);
+        if (person == null) {
+            throw new FsException(Errno.ENOENT, "there is no user '" + name + "'");
+        }
+        return person;
+    }
+
+    private int takeNameAndId() {
+        if (!name.matches(LoginToken.NAMES)) {
+            throw new FsException(
+                    Errno.EINVAL,
+                    "a name has up to 32 lower-case letters, digits, '.', '-' or '_', and begins with a letter");
+        }
+        if (rows.person(name) != null || rows.group(name) != null) {
+            throw new FsException(
+                    Errno.EEXIST, "a user or group has the name '" + name + "' already");
+        }
+        int id = request.hasId() ? chosenId() : drawnId();
+        rows.putNameOfId(id, name);
+        return id;
+    }
+
+    private int chosenId() {
+        int id = request.getId();
+        String text = Integer.toUnsignedString(id);
+        if (id == 0 || id == -1 || id == SessionRights.NOBODY) {
+            throw new FsException(Errno.EINVAL, "the id " + text + " is reserved");
+        }
+        String earlier = rows.nameOfId(id);
+        if (earlier != null) {
+            throw new FsException(
+                    Errno.EEXIST,
+                    "the id %s was given to '%s', who may still own files"
+                            .formatted(text, earlier));
+        }
+        return id;
+    }
+
+    private int drawnId() {
+        int id = Math.max(FIRST_ID, rows.nextId());
+        while (rows.nameOfId(id) != null) {
+            id++;
+        }
+        rows.putNextId(id + 1);
+        return id;
+    }
+
+    // ---- groups ----
+
+    void addGroup() {
+        rows.putGroup(new GroupRow(name, takeNameAndId()));
+    }
+
+    void removeGroup() {
+        requireGroup(name);
+        for (PersonRow person : rows.personsAfter("", USERS_MAX)) {
+            if (person.groups().contains(name)) {
+                throw new FsException(
+                        Errno.EBUSY,
+                        "'%s' is still in the group '%s'".formatted(person.name(), name));
+            }
+        }
+        rows.deleteGroup(name);
+    }
+
+    void joinGroup() {
+        requireGroup(request.getGroup());
+        PersonRow person = person();
+        var groups = new TreeSet<>(person.groups());
+        groups.add(request.getGroup());
+        if (groups.size() > MessageLimits.USER_GROUPS_MAX) {
+            throw new FsException(
+                    Errno.ENOSPC,
+                    "'%s' is in %d groups already".formatted(name, MessageLimits.USER_GROUPS_MAX));
+        }
+        rows.putPerson(person.withGroups(List.copyOf(groups)));
+    }
+
+    void leaveGroup() {
+        requireGroup(request.getGroup());
+        PersonRow person = person();
+        var groups = new ArrayList<>(person.groups());
+        if (!groups.remove(request.getGroup())) {
+            throw new FsException(
+                    Errno.ENOENT,
+                    "'%s' is not in the group '%s'".formatted(name, request.getGroup()));
+        }
+        rows.putPerson(person.withGroups(groups));
+    }
+
+    private void requireGroup(String group) {
+        if (rows.group(group) == null) {
+            throw new FsException(Errno.ENOENT, "there is no group '" + group + "'");
+        }
+    }
+
+    // ---- roles and hosts ----
+
+    void grantRole() {
+        requireUserOrGroup();
+        requireVolume(request.getVolume());
+        rows.putRole(name, request.getVolume(), role());
+    }
+
+    void revokeRole() {
+        requireUserOrGroup();
+        if (rows.role(name, request.getVolume()) == null) {
+            throw new FsException(
+                    Errno.ENOENT,
+                    "'%s' has no role of its own in the volume '%s'; `keelfs role list` shows the roles"
+                            .formatted(name, request.getVolume()));
+        }
+        rows.putRole(name, request.getVolume(), null);
+    }
+
+    /**
+     * @param connectedAccount of a session of this host; null: it has none
+     */
+    void setHost(@Nullable String connectedAccount) {
+        CertificateRow certificate = tables.authority().certificate(name);
+        HostRow last = rows.host(name);
+        String account = connectedAccount;
+        if (certificate != null) {
+            account = PeopleLists.isOfHost(certificate) ? certificate.account() : null;
+        } else if (account == null && last != null) {
+            account = last.account();
+        }
+        if (account == null) {
+            throw new FsException(
+                    Errno.ENOENT,
+                    "there is no host '%s'; `keelfs host list` shows them".formatted(name));
+        }
+        rows.putHost(
+                new HostRow(
+                        name,
+                        account,
+                        ChangePeopleCommand.hostRights(
+                                role(),
+                                RightsCodec.decode(request.getUidsList()),
+                                RightsCodec.decode(request.getGidsList()))));
+    }
+
+    private VolumeRole role() {
+        return RightsCodec.decode(request.getRole());
+    }
+
+    private void requireUserOrGroup() {
+        if (rows.person(name) == null && rows.group(name) == null) {
+            throw new FsException(Errno.ENOENT, "there is no user or group '" + name + "'");
+        }
+    }
+
+    private void requireVolume(String volume) {
+        if (tables.volumes().stream().noneMatch(row -> row.name().equals(volume))) {
+            throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");
+        }
+    }
+}

@@ -1,0 +1,220 @@
+package org.keelfs.metadata.people;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Clock;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.Printable;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.ListPeopleRequest;
+import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+import org.keelfs.wire.proto.PeopleProto.PeopleList;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
+import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers the calls about users, groups, roles and hosts, and ends the sessions that have lost a
+ * right. Confined to the service's executor.
+ */
+public final class PeopleService {
+    private static final Logger LOG = LoggerFactory.getLogger(PeopleService.class);
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final Sessions sessions;
+    private final LeaseDriver leases;
+    private final MetadataGroup group;
+    private final Issuing issuing;
+
+    /**
+     * What this service needs of the certificates.
+     *
+     * @param authority fingerprint of the authority's certificate
+     * @param recordNew makes rows of the certificates that `keelfs pki` has just issued
+     * @param refuseRevoked puts the revocations of the tables into effect
+     */
+    public record Issuing(
+            String authority,
+            Supplier<CompletableFuture<Void>> recordNew,
+            Runnable refuseRevoked) {}
+
+    public PeopleService(
+            ServiceContext context,
+            Sessions sessions,
+            LeaseDriver leases,
+            MetadataGroup group,
+            Issuing issuing) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.sessions = sessions;
+        this.leases = leases;
+        this.group = group;
+        this.issuing = issuing;
+    }
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.CHANGE_PEOPLE, ChangePeopleRequest.parser(), this::change);
+        routes.add(RpcMethod.LIST_PEOPLE, ListPeopleRequest.parser(), this::list);
+        routes.add(
+                RpcMethod.RESOLVE_NAMES,
+                ResolveNamesRequest.parser(),
+                (rpc, request) -> rpc.reply(read(lists -> lists.resolve(request))));
+        routes.add(
+                RpcMethod.WHO_AM_I,
+                WhoAmIRequest.parser(),
+                (rpc, _) -> rpc.reply(read(lists -> lists.whoIs(rpc.peer().identity()))));
+    }
+
+    /** Begins a term. The last leader may have failed between a change and its evictions. */
+    public void start() {
+        int _ = evictLost("");
+    }
+
+    private <T> T read(Function<PeopleLists, T> reader) {
+        return log.read(tables -> reader.apply(new PeopleLists(tables, nowMs())));
+    }
+
+    private long nowMs() {
+        return clock.wallNs() / 1_000_000;
+    }
+
+    private CompletableFuture<Void> knowing(boolean hosts) {
+        return hosts ? issuing.recordNew().get() : CompletableFuture.completedFuture(null);
+    }
+
+    private void list(RpcRequest rpc, ListPeopleRequest request) {
+        var _ =
+                knowing(request.getList() == PeopleList.LIST_HOSTS)
+                        .thenApplyAsync(
+                                _ -> read(lists -> lists.page(request, sessions.holders())),
+                                executor)
+                        .whenComplete(
+                                (page, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(page);
+                                    } else {
+                                        fail(rpc, failure);
+                                    }
+                                });
+    }
+
+    private void change(RpcRequest rpc, ChangePeopleRequest request) {
+        List<MetadataMember> members =
+                group.view().getMembersList().stream()
+                        .filter(each -> each.getJoinPort() != 0)
+                        .toList();
+        if (request.hasToken() && members.isEmpty()) {
+            throw new RpcException(
+                    RpcStatus.REFUSED, "this server has no join-port, so nobody can log in");
+        }
+        var reply =
+                ChangePeopleReply.newBuilder()
+                        .addAllMembers(members)
+                        .setAuthority(issuing.authority());
+        var _ =
+                knowing(request.getAction() == PeopleAction.HOST_SET)
+                        .thenComposeAsync(
+                                _ ->
+                                        log.submitSynced(
+                                                new ChangePeopleCommand(
+                                                        request, accountFor(request), nowMs())),
+                                executor)
+                        .thenApplyAsync(_ -> reply.setEndedSessions(onChanged(request)), executor)
+                        .whenComplete(
+                                (_, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(reply.build());
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(
+                                                reply.setErrno(e.errno().number())
+                                                        .setMessage(String.valueOf(e.getMessage()))
+                                                        .build());
+                                    } else {
+                                        fail(rpc, failure);
+                                    }
+                                });
+    }
+
+    private @Nullable String accountFor(ChangePeopleRequest request) {
+        if (request.getAction() == PeopleAction.USER_ADD) {
+            return Accounts.randomAccount();
+        }
+        return sessions.holders().stream()
+                .filter(
+                        holder ->
+                                holder.role() == Role.CLIENT
+                                        && holder.commonName().equals(request.getName()))
+                .map(PeerIdentity::account)
+                .findAny()
+                .orElse(null);
+    }
+
+    /** Returns the number of sessions that end. */
+    private int onChanged(ChangePeopleRequest request) {
+        LOG.info("Done: {}", Printable.of(ChangePeopleCommand.describe(request)));
+        int ended =
+                evictLost(request.getAction() == PeopleAction.USER_PASSWD ? request.getName() : "");
+        if (Set.of(PeopleAction.USER_DISABLE, PeopleAction.USER_PASSWD, PeopleAction.USER_REMOVE)
+                .contains(request.getAction())) {
+            issuing.refuseRevoked().run();
+        }
+        return ended;
+    }
+
+    /**
+     * @param loggedOut a user whose sessions all end; empty: none
+     */
+    private int evictLost(String loggedOut) {
+        List<Session> lost =
+                log.read(
+                        tables -> {
+                            var rights = new LostRights(tables);
+                            return sessions.all().stream()
+                                    .filter(each -> leases.isOpen(each.id()))
+                                    .filter(
+                                            each ->
+                                                    rights.isLost(each)
+                                                            || rights.isOf(each, loggedOut))
+                                    .toList();
+                        });
+        lost.forEach(each -> leases.evictNow(each.id(), "it has lost a right"));
+        return lost.size();
+    }
+
+    private static void fail(RpcRequest rpc, Throwable failure) {
+        switch (Futures.cause(failure)) {
+            case RpcException e -> rpc.fail(e.status(), String.valueOf(e.getMessage()));
+            case FsException e -> rpc.fail(RpcStatus.REFUSED, String.valueOf(e.getMessage()));
+            case Throwable e -> {
+                LOG.warn("{} failed: {}", rpc.method(), e.toString());
+                rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
+            }
+        }
+    }
+}
