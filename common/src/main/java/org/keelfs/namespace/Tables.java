@@ -84,6 +84,9 @@ public interface Tables extends NamespaceTables {
     /** Sent alerts, the history of the space, and the key of the metrics. */
     MonitorTables monitor();
 
+    /** The rows of the audit log. */
+    AuditTables audit();
+
     // ---- restores
 
     /** The secret that signs capabilities and marks, or null before the first start. */

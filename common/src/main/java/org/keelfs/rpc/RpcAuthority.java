@@ -50,6 +50,7 @@ public interface RpcAuthority {
                                 role == Role.ADMIN;
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
                         case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
+                        case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
                         case FIND_LEADER -> true;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
                         case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, RAFT -> false;

@@ -95,6 +95,10 @@ public enum RpcMethod {
     RESOLVE_NAMES(142),
     /** Person: WhoAmIRequest, WhoAmIReply. */
     WHO_AM_I(143),
+    /** Admin: AuditReadRequest, AuditReadReply. */
+    AUDIT_READ(160),
+    /** Admin: AuditVerifyRequest, AuditVerifyReply. */
+    AUDIT_VERIFY(161),
     /** Every role to any metadata server: FindLeaderRequest, FindLeaderReply. */
     FIND_LEADER(120),
     /** New metadata server to the leader: AddMemberRequest, AddMemberReply. */

@@ -34,6 +34,11 @@ public interface RpcRequest {
     /** The caller, as its certificate names it. */
     RpcPeer peer();
 
+    /** Name of the caller, for the audit log. */
+    default String callerName() {
+        return peer().commonName();
+    }
+
     /** Role of the caller. */
     default Role role() {
         return peer().role();

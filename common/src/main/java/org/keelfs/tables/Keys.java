@@ -18,6 +18,7 @@ import org.keelfs.base.Invariant;
  *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
  *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
  * LINK inode:8 and inode:8 directory:8 position:8
+ * AUDIT 0 name, and 1 or 2 record:8
  * </pre>
  */
 final class Keys {

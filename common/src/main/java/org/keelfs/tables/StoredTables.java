@@ -9,6 +9,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.AuditTables;
 import org.keelfs.namespace.AuthorityTables;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
@@ -435,6 +436,11 @@ public final class StoredTables implements Tables {
     @Override
     public void putCounter(Counter counter, long value) {
         keys.put(Family.CLUSTER, Keys.counter(counter.ordinal()), Keys.of(value));
+    }
+
+    @Override
+    public AuditTables audit() {
+        return new StoredAudit(keys);
     }
 
     @Override

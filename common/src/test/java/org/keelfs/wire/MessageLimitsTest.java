@@ -16,6 +16,7 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.Xattrs;
+import org.keelfs.wire.proto.AuditProto;
 import org.keelfs.wire.proto.LimitsProto;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.NodeProto;
@@ -31,6 +32,7 @@ class MessageLimitsTest {
             Stream.of(
                             RpcProto.getDescriptor(),
                             NodeProto.getDescriptor(),
+                            AuditProto.getDescriptor(),
                             MetadataProto.getDescriptor(),
                             PeopleProto.getDescriptor())
                     .flatMap(file -> file.getMessageTypes().stream())

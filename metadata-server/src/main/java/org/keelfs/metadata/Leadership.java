@@ -262,7 +262,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
         } else if (method != RpcMethod.ADD_MEMBER && method != RpcMethod.REMOVE_MEMBER) {
             now.term.onRequest(rpc);
         } else if (started != null) {
-            started.changes().onRequest(rpc);
+            now.term.audit(rpc, started.changes()::onRequest);
         } else if (method == RpcMethod.REMOVE_MEMBER) {
             rpc.reply(
                     MemberChanges.removeFromSingle(

@@ -139,6 +139,12 @@ public record MetadataConfig(
                         value = "256M",
                         max = 1 << 30)
                 int storeReserveMib,
+        @Setting(
+                        doc = "Size of the audit log; beyond it the oldest entries are dropped",
+                        value = "1G",
+                        min = 1,
+                        max = 1 << 20)
+                int auditSizeMib,
         @Setting(doc = "Network I/O threads; 0: 1 or 2, by processors", value = "0", max = 256)
                 int eventLoops) {
     public MetadataConfig {

@@ -21,7 +21,9 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
-import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.audit.AuditLog;
+import org.keelfs.metadata.audit.AuditService;
+import org.keelfs.metadata.audit.AuditedCalls;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
@@ -123,6 +125,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("metadata-tick").factory());
+    private final Sessions sessions;
+    private final AuditLog audit;
+    private final AuditedCalls audited;
     private final TermCalls calls;
     private long incarnation;
     private volatile boolean ended;
@@ -140,14 +145,19 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         this.onFatal = parts.onFatal();
         this.group = group;
         this.authority = parts.authority();
+        this.sessions = new Sessions(config.sessionsMax());
         try {
             opened(timer::shutdownNow);
             CapabilityKeys keys = CapabilitySecret.loadOrCreate(log);
             var _ = LogMarks.takeBack(log, StartNote.revocations(config));
-            RpcHandler service = wire(new Base(log, this::execute, keys, parts.disk()));
+            long auditBytes = (long) config.auditSizeMib() << 20;
+            this.audit = opened(new AuditLog(log, Clock.SYSTEM, auditBytes, parts.disk()::isFull));
+            this.audited = new AuditedCalls(audit, this::execute, sessions);
+            RpcHandler service =
+                    audited.around(wire(new Base(log, this::execute, keys, parts.disk())));
             Supplier<String> metrics = () -> scrape(this::execute, meters);
             var monitored = opened(new MonitorParts(parts, log, service, meters, metrics));
-            this.calls = opened(new TermCalls(monitored));
+            this.calls = opened(new TermCalls(audited.around(monitored)));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -223,7 +233,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         incarnation = epochs.first();
         var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
         var census = new ReplicaCensus(log, nodes, clock);
-        var sessions = new Sessions(config.sessionsMax());
+
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
@@ -244,7 +254,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         IssuedCertificates issued = authority.issued(context);
         var certificates = certificates(context, sessions, leases, issued);
         LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
-        opened(authority.lead(issued, marks::hasHeardMost, AuditSink.NONE));
+        opened(authority.lead(issued, marks::hasHeardMost, audit));
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
@@ -263,7 +273,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var sessionService =
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours);
-        var routes = new RpcRoutes();
+        RpcRoutes routes = auditRoutes(base);
         new MountService(log, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
@@ -276,6 +286,20 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         people(context, sessions, leases, certificates).addTo(routes);
         opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
+    }
+
+    private RpcRoutes auditRoutes(Base base) {
+        ExecutorService readers = ServerMonitoring.threads("keelfs-audit-");
+        opened(readers::shutdownNow);
+        startTicks(base, audit::tick);
+        var routes = new RpcRoutes();
+        new AuditService(base.log(), audit, readers).addTo(routes);
+        return routes;
+    }
+
+    /** Records a call that another part of the server answers. */
+    void audit(RpcRequest rpc, RpcHandler handler) {
+        audited.around(handler).onRequest(rpc);
     }
 
     private static MissedWriteTracker missedWrites(

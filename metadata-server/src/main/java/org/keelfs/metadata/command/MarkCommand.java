@@ -1,5 +1,6 @@
 package org.keelfs.metadata.command;
 
+import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
@@ -17,6 +18,7 @@ public record MarkCommand(long start, long position) implements MetadataCommand<
                 .setStart(start)
                 .setPosition(position)
                 .addAllCounters(JumpCommand.counters(tables))
+                .addAllAudit(new AuditChains(tables.audit()).points())
                 .setNodes((int) tables.nodes().stream().filter(node -> !node.gone()).count())
                 .build();
     }

@@ -2,6 +2,7 @@ package org.keelfs.metadata.command;
 
 import com.google.protobuf.ByteString;
 import java.util.Set;
+import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
@@ -24,6 +25,11 @@ public record RestoreCommand(Set<String> servers, ByteString secret, long nowMs)
         }
         var _ = JumpCommand.withoutMark(tables).apply(tables);
         tables.putSecret(secret.toByteArray());
+        new AuditChains(tables.audit())
+                .appendGap(
+                        "restore",
+                        "the metadata was restored from a copy: entries after the copy are lost",
+                        nowMs);
         for (String name : servers) {
             var _ = new RevokeCommand(name, nowMs).apply(tables);
         }

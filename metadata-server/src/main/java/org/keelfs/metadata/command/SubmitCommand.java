@@ -4,6 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import org.keelfs.audit.AuditStamp;
+import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Invariant;
@@ -29,12 +31,14 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
  * @param firstSequence of the first command, from 1
  * @param commands up to {@link CommandQueue#BATCH_COMMANDS_MAX}
  * @param acknowledgedSequence the client has all answers up to here, so they are deleted
+ * @param stamp for the audit log, which gets the commands in the same write
  */
 public record SubmitCommand(
         SessionId session,
         long firstSequence,
         List<IssuedCommand> commands,
-        long acknowledgedSequence)
+        long acknowledgedSequence,
+        AuditStamp stamp)
         implements MetadataCommand<List<CommandResult>> {
     /**
      * Answers that one record deletes. A command that waited for long can keep a great many. Each
@@ -70,7 +74,8 @@ public record SubmitCommand(
                                     session,
                                     firstSequence + results.size(),
                                     rest,
-                                    acknowledgedSequence));
+                                    acknowledgedSequence,
+                                    stamp));
         }
         Invariant.check(last.isDone(), "the log applies a command at once");
         return last;
@@ -88,12 +93,14 @@ public record SubmitCommand(
         }
         List<CommandResult> results = new ArrayList<>(commands.size());
         long sequence = firstSequence;
+        var trail = new CommandTrail(tables, row);
         for (IssuedCommand issued : commands) {
-            results.add(answer(tables, row, sequence++, issued));
+            results.add(answer(tables, row, sequence++, issued, trail));
             if (tables.heldBytes() >= RECORD_BYTES) {
                 break;
             }
         }
+        trail.append(stamp);
         long acknowledged =
                 Math.clamp(
                         acknowledgedSequence,
@@ -115,7 +122,11 @@ public record SubmitCommand(
     }
 
     private CommandResult answer(
-            Tables tables, SessionRow row, long sequence, IssuedCommand issued) {
+            Tables tables,
+            SessionRow row,
+            long sequence,
+            IssuedCommand issued,
+            CommandTrail trail) {
         if (sequence <= row.acknowledgedSequence()) {
             return CommandResult.getDefaultInstance();
         }
@@ -125,8 +136,10 @@ public record SubmitCommand(
                 return CommandCodec.parseResult(recorded);
             }
         }
+        trail.before(issued);
         Origin origin = new Origin(session, row.volume(), issued.caller(), issued.timeNs());
         CommandResult result = CommandCodec.encode(issued.command().run(tables, origin));
+        trail.after(issued, result);
         tables.putReply(session, sequence, result.toByteArray());
         return result;
     }

@@ -88,7 +88,15 @@ public final class Dashboard {
         switch (call.path()) {
             case "/login" -> login(call);
             case "/metrics" -> metrics(call);
-            default -> guarded(visit, call);
+            default -> {
+                var _ =
+                        ScopedValue.where(OwnCalls.USER, String.valueOf(user(call)))
+                                .call(
+                                        () -> {
+                                            guarded(visit, call);
+                                            return true;
+                                        });
+            }
         }
     }
 
@@ -105,6 +113,7 @@ public final class Dashboard {
         } else {
             switch (call.path()) {
                 case "/history" -> history(call);
+                case "/audit" -> new AuditPage(calls, json).answer(call);
                 case "/events" -> events(call);
                 case "/action" -> action(call);
                 case "/people" -> new PeoplePage(calls).list(call);

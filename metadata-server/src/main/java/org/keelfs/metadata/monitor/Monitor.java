@@ -1,6 +1,7 @@
 package org.keelfs.metadata.monitor;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -12,6 +13,7 @@ import org.keelfs.namespace.MonitorTables.SpacePoint;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
+import org.keelfs.report.Concern;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
@@ -108,7 +110,9 @@ public final class Monitor implements Runnable, AutoCloseable {
                 calls.call(RpcMethod.STATUS, StatusRequest.getDefaultInstance(), StatusReply.class);
         long nowMs = System.currentTimeMillis();
         events.onStatus(now);
-        List<Alert> due = alerts.onConcerns(new ClusterHealth(now).concerns(), nowMs);
+        List<Concern> concerns = new ArrayList<>(new ClusterHealth(now).concerns());
+        concerns.addAll(rows.auditAlerts(nowMs));
+        List<Alert> due = alerts.onConcerns(concerns, nowMs);
         if (!due.isEmpty()) {
             saveAlerts();
         }

@@ -1,13 +1,16 @@
 package org.keelfs.metadata.monitor;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.namespace.MonitorTables.SentAlert;
 import org.keelfs.namespace.MonitorTables.SpacePoint;
 import org.keelfs.namespace.Tables;
+import org.keelfs.report.Concern;
 
 /**
  * Reads and writes the rows of the monitor. A change is durable on return, or throws a {@link
@@ -80,5 +83,15 @@ public final class MonitorRows {
         var _ =
                 OwnCalls.await(
                         log.submitSynced(command).orTimeout(COMMIT_SECONDS, TimeUnit.SECONDS));
+    }
+
+    /** The alerts of the audit log. They are no problems of the cluster's health. */
+    List<Concern> auditAlerts(long nowMs) {
+        return log.read(tables -> new AuditChains(tables.audit()).alerts(nowMs)).stream()
+                .map(
+                        alert ->
+                                new Concern(
+                                        "audit:" + alert.getKey(), alert.getText(), Duration.ZERO))
+                .toList();
     }
 }

@@ -24,6 +24,9 @@ import org.keelfs.security.tls.Role;
 public final class OwnCalls {
     private static final long TIMEOUT_S = 60;
 
+    /** The user of the dashboard for whom this thread calls. */
+    static final ScopedValue<String> USER = ScopedValue.newInstance();
+
     private final RpcHandler service;
 
     public OwnCalls(RpcHandler service) {
@@ -31,7 +34,11 @@ public final class OwnCalls {
     }
 
     private record OwnRequest(
-            RpcMethod method, MessageLite body, CompletableFuture<MessageLite> answer, long startNs)
+            RpcMethod method,
+            MessageLite body,
+            CompletableFuture<MessageLite> answer,
+            long startNs,
+            String callerName)
             implements RpcRequest {
         @Override
         public <M extends MessageLite> M decode(Parser<M> parser) {
@@ -85,7 +92,8 @@ public final class OwnCalls {
      */
     <M extends MessageLite> M call(RpcMethod method, MessageLite body, Class<M> reply) {
         var answer = new CompletableFuture<MessageLite>().orTimeout(TIMEOUT_S, TimeUnit.SECONDS);
-        service.onRequest(new OwnRequest(method, body, answer, System.nanoTime()));
+        service.onRequest(
+                new OwnRequest(method, body, answer, System.nanoTime(), USER.orElse("(server)")));
         return reply.cast(await(answer));
     }
 

@@ -15,6 +15,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Plural;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.audit.AuditWitnesses;
 import org.keelfs.metadata.command.JumpCommand;
 import org.keelfs.metadata.command.MarkCommand;
 import org.keelfs.metadata.command.RestoreStep;
@@ -51,6 +52,7 @@ public final class LogMarks {
     private final CapabilityKeys keys;
     private final Runnable endSessions;
     private final Runnable onRevoked;
+    private final AuditWitnesses witnesses;
     private final long waitsUntilNs;
 
     private CompletableFuture<LogMark> last = new CompletableFuture<>();
@@ -85,6 +87,7 @@ public final class LogMarks {
         this.keys = keys;
         this.endSessions = endSessions;
         this.onRevoked = onRevoked;
+        this.witnesses = new AuditWitnesses(log, clock);
         // A node notices a restart with its next heartbeat, and may pause 2 s before it connects.
         this.waitsUntilNs = clock.nanoTime() + 2 * heartbeatNs + TimeUnit.SECONDS.toNanos(3);
         this.heard = present().findAny().isEmpty();
@@ -173,11 +176,16 @@ public final class LogMarks {
             limited.say(
                     certificate,
                     "'%s' shows a mark that this server has not given it".formatted(certificate));
+            witnesses.onForeignMark(certificate);
             return null;
         }
         expectedNodes = Math.max(expectedNodes, mark.getNodes());
         if (!log.read(tables -> JumpCommand.isKnown(tables, mark))) {
+            witnesses.onLaterMark(mark, certificate);
             onUnknown(mark, certificate);
+        } else if (log.read(tables -> tables.markedPosition(mark.getStart())) != Long.MAX_VALUE) {
+            // The marks that a jump covers belong to a restore, which is on record.
+            witnesses.onKnownMark(mark, certificate);
         }
         var id = new NodeId(mark.getNode());
         return nodes.node(id) == null ? id : null;

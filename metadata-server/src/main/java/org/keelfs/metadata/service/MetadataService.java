@@ -28,6 +28,7 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.LAYOUT,
                     RpcMethod.INVITE,
                     RpcMethod.BACKUP,
+                    RpcMethod.AUDIT_VERIFY,
                     RpcMethod.REVOKE,
                     RpcMethod.CHANGE_PEOPLE,
                     RpcMethod.REMOVE_NODE,

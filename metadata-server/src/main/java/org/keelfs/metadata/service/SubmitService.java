@@ -9,6 +9,8 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditStamp;
+import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
@@ -58,6 +60,7 @@ public final class SubmitService {
 
     private final MetadataLog log;
     private final Executor executor;
+    private final Clock clock;
     private final LeaseDriver leases;
     private final Fences fences;
     private final Fencer fencer;
@@ -77,6 +80,7 @@ public final class SubmitService {
             long incarnation) {
         this.log = context.log();
         this.executor = context.executor();
+        this.clock = context.clock();
         this.leases = leases;
         this.fences = new Fences(epochs);
         this.fencer = fencer;
@@ -327,7 +331,8 @@ public final class SubmitService {
                         batch.session.id(),
                         batch.key.firstSequence(),
                         batch.commands,
-                        batch.request.getAcknowledgedSequence());
+                        batch.request.getAcknowledgedSequence(),
+                        AuditStamp.now(batch.rpc.callerName(), clock));
         var applied = command.submitTo(log);
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
             // Nothing depends on access times, so they keep no reader waiting.

@@ -30,7 +30,7 @@ public final class MountActivity {
     public void onReport(MountReport report, long nowNs, long wallMs) {
         // Rates need no texts.
         var counts = MountReport.newBuilder().addAllOperations(report.getOperationsList()).build();
-        last = report.toBuilder().clearMissed().build();
+        last = report.toBuilder().clearMissed().clearAccesses().build();
         clock.onMessage(report.getTimeMs(), wallMs);
         if (windowStartNs == 0) {
             windowStart = counts;

@@ -18,6 +18,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.layout.ChunkChange;
@@ -190,7 +191,8 @@ class LayoutsTest {
                                         A,
                                         1,
                                         List.of(new IssuedCommand(Caller.ROOT, 5, create)),
-                                        0))
+                                        0,
+                                        new AuditStamp("test", 0)))
                         .join();
         var entry = log.read(tables -> tables.entry(InodeId.ROOT, Name.of("file")));
         return entry.inode();
@@ -324,7 +326,10 @@ class LayoutsTest {
                 List.of(
                         new IssuedCommand(Caller.ROOT, 6, grow),
                         new IssuedCommand(Caller.ROOT, 7, empty));
-        for (var result : local.submit(new SubmitCommand(A, 2, commands, 0)).join().result()) {
+        for (var result :
+                local.submit(new SubmitCommand(A, 2, commands, 0, new AuditStamp("test", 0)))
+                        .join()
+                        .result()) {
             assertEquals(0, result.getErrno());
         }
         assertNotNull(log.read(tables -> tables.chunk(CHUNK)));

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.audit.AuditStamp;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.command.SubmitCommand;
@@ -98,7 +99,8 @@ public abstract class MetadataLogContract {
     }
 
     private static SubmitCommand submit(long first, long acknowledged, IssuedCommand... commands) {
-        return new SubmitCommand(SESSION, first, List.of(commands), acknowledged);
+        return new SubmitCommand(
+                SESSION, first, List.of(commands), acknowledged, new AuditStamp("test", 0));
     }
 
     private boolean exists(MetadataLog in, String name) {
@@ -154,7 +156,8 @@ public abstract class MetadataLogContract {
                                                         new SessionId(8),
                                                         1,
                                                         List.of(create("x")),
-                                                        0))));
+                                                        0,
+                                                        new AuditStamp("test", 0)))));
         assertEquals(Errno.ESTALE, refused.errno());
         assertEquals(before, log.appliedPosition());
     }
@@ -213,7 +216,8 @@ public abstract class MetadataLogContract {
                         SESSION,
                         1,
                         Collections.nCopies(200, new IssuedCommand(Caller.ROOT, 1, set)),
-                        0);
+                        0,
+                        new AuditStamp("test", 0));
         int first = done(log.submit(batch)).result().size();
         assertTrue(first < 100, first + " commands in one record");
         assertEquals(200, done(batch.submitTo(log)).result().size());

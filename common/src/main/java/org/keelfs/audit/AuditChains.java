@@ -1,0 +1,288 @@
+package org.keelfs.audit;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.InvalidProtocolBufferException;
+import com.google.protobuf.MessageLite;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.AuditTables;
+import org.keelfs.wire.proto.AuditProto;
+import org.keelfs.wire.proto.AuditProto.AuditAlert;
+import org.keelfs.wire.proto.AuditProto.AuditAlerts;
+import org.keelfs.wire.proto.AuditProto.AuditChainEnds;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditHead;
+import org.keelfs.wire.proto.AuditProto.AuditPoint;
+import org.keelfs.wire.proto.AuditProto.AuditRecord;
+import org.keelfs.wire.proto.AuditProto.AuditSource;
+import org.keelfs.wire.proto.AuditProto.AuditUsage;
+
+/**
+ * The audit log in the tables: two hash chains of records with one numbering. A holder that has
+ * used up its share of a day writes to the second chain. So a flood pushes out only records of
+ * floods.
+ *
+ * <p>No row is trusted to be readable: a damaged log must not stop the file system.
+ */
+public record AuditChains(AuditTables rows) {
+    static final int MAIN = 0;
+    static final int OVERFLOW = 1;
+    static final int CHAINS = 2;
+    static final int HASH_BYTES = 32;
+
+    /** The limit until a server has set its own. */
+    private static final long LIMIT_BYTES = 1L << 30;
+
+    /**
+     * A holder gets this part of the limit for each day. The overflow is sure of a quarter. So one
+     * holder needs 12 days to replace the main chain.
+     */
+    private static final int DAILY_SHARE = 16;
+
+    private static final int OVERFLOW_SHARE = 4;
+
+    /** A full log drops this part of its limit at once, so that few records need a scan. */
+    private static final int DROPPED_SHARE = 64;
+
+    private static final int DROPPED_ROWS_MAX = 1_024;
+    private static final long DROPPED_BYTES_MAX = 4 << 20;
+
+    /** An alert lasts for this long. */
+    private static final long ALERT_MS = 600_000;
+
+    private static final int ALERTS_MAX = 64;
+
+    private static final String HEAD = "head";
+    private static final String ALERTS = "alerts";
+    private static final String USAGE = "usage:";
+
+    /** Appends one record, and the alerts that it causes. */
+    public void append(AuditStamp stamp, long session, List<AuditEvent> events) {
+        AuditHead.Builder head = head().toBuilder();
+        var usage =
+                new HolderUsage(
+                        parse(rows.state(USAGE + stamp.who()), 0, AuditUsage.getDefaultInstance()),
+                        stamp.timeMs());
+        long share = head.getLimitBytes() / DAILY_SHARE;
+        int chain = usage.bytes() < share ? MAIN : OVERFLOW;
+        var record =
+                AuditRecord.newBuilder()
+                        .setWho(stamp.who())
+                        .setTimeMs(stamp.timeMs())
+                        .setSession(session)
+                        .addAllEvents(events);
+        List<AuditAlert> alerts = usage.add(stamp, events, put(head, chain, record));
+        if (chain == MAIN && usage.bytes() >= share) {
+            String text =
+                    "%s has used up its share of the audit log for today, and its further entries are dropped first: look at them, or raise audit-size"
+                            .formatted(stamp.who());
+            alerts.add(alert("share:" + stamp.who(), text, stamp.timeMs()));
+        }
+        for (AuditAlert alert : alerts) {
+            raise(head, alert, AuditEvent.newBuilder().setAction("alert").setWho(stamp.who()));
+        }
+        rows.putState(USAGE + stamp.who(), usage.stored().toByteArray());
+        rows.putState(HEAD, head.build().toByteArray());
+    }
+
+    /** Records that entries are missing or changed. {@code audit verify} reports this entry. */
+    public void appendGap(String action, String text, long nowMs) {
+        AuditHead.Builder head = head().toBuilder();
+        raise(
+                head,
+                alert(action, text, nowMs),
+                AuditEvent.newBuilder().setAction(action).setSource(AuditSource.GAP_IN_LOG));
+        rows.putState(HEAD, head.build().toByteArray());
+    }
+
+    /**
+     * Sets the limit when a server begins to lead. Checks the beginnings of the chains first: the
+     * next record would vouch for them.
+     */
+    public void begin(long limitBytes, long nowMs) {
+        AuditHead head = head();
+        AuditRecord newest = record(lastNumber(head));
+        if (newest != null && !newest.getDroppedList().equals(dropped(head))) {
+            appendGap(
+                    "tampering",
+                    "the oldest records of the audit log were removed, and not by its size limit",
+                    nowMs);
+        }
+        if (head.getLimitBytes() != limitBytes) {
+            rows.putState(HEAD, head().toBuilder().setLimitBytes(limitBytes).build().toByteArray());
+        }
+    }
+
+    /** The last record of each chain, for the marks that nodes keep. */
+    public List<AuditPoint> points() {
+        return head().getChainsList().stream().map(AuditChainEnds::getLast).toList();
+    }
+
+    /** The number of the newest record; 0: there is none. */
+    public long lastNumber() {
+        return lastNumber(head());
+    }
+
+    /** The newest of these former {@link #points} that the log contradicts; 0: none. */
+    public long contradicted(List<AuditPoint> points) {
+        AuditHead head = head();
+        long newest = 0;
+        for (int chain = 0; chain < Math.min(CHAINS, points.size()); chain++) {
+            AuditPoint point = points.get(chain);
+            if (point.getRecord() > head.getChains(chain).getDropped().getRecord()) {
+                byte[] value = rows.row(chain, point.getRecord());
+                if (value == null || !storedHash(value).equals(point.getHash())) {
+                    newest = Math.max(newest, point.getRecord());
+                }
+            }
+        }
+        return newest;
+    }
+
+    /** The alerts that still last. */
+    public List<AuditAlert> alerts(long nowMs) {
+        return parse(rows.state(ALERTS), 0, AuditAlerts.getDefaultInstance())
+                .getAlertsList()
+                .stream()
+                .filter(alert -> Math.abs(nowMs - alert.getTimeMs()) < ALERT_MS)
+                .toList();
+    }
+
+    /** The record of this number in either chain, or null. */
+    public @Nullable AuditRecord record(long number) {
+        byte[] value = rows.row(MAIN, number);
+        value = value == null ? rows.row(OVERFLOW, number) : value;
+        return value == null ? null : recordOf(value);
+    }
+
+    static AuditAlert alert(String key, String text, long nowMs) {
+        return AuditAlert.newBuilder()
+                .setKey(key)
+                .setText(AuditTexts.text(text))
+                .setTimeMs(nowMs)
+                .build();
+    }
+
+    private void raise(AuditHead.Builder head, AuditAlert alert, AuditEvent.Builder event) {
+        var record =
+                AuditRecord.newBuilder()
+                        .setWho(AuditStamp.SERVER)
+                        .setTimeMs(alert.getTimeMs())
+                        .addEvents(event.setDetail(alert.getText()));
+        long _ = put(head, MAIN, record);
+        var lasting = AuditAlerts.newBuilder().addAlerts(alert);
+        alerts(alert.getTimeMs()).stream()
+                .filter(other -> !other.getKey().equals(alert.getKey()))
+                .limit(ALERTS_MAX - 1)
+                .forEach(lasting::addAlerts);
+        rows.putState(ALERTS, lasting.build().toByteArray());
+    }
+
+    /** Returns the bytes of the new row. */
+    private long put(AuditHead.Builder head, int chain, AuditRecord.Builder record) {
+        dropOldest(head);
+        AuditChainEnds ends = head.getChains(chain);
+        long number = lastNumber(head) + 1;
+        byte[] body =
+                record.setPrevious(ends.getLast().getRecord())
+                        .addAllDropped(dropped(head))
+                        .build()
+                        .toByteArray();
+        byte[] value = new byte[HASH_BYTES + body.length];
+        System.arraycopy(body, 0, value, HASH_BYTES, body.length);
+        ByteString hash = hash(ends.getLast().getHash(), number, value);
+        hash.copyTo(value, 0);
+        rows.putRow(chain, number, value);
+        head.setChains(
+                chain,
+                ends.toBuilder()
+                        .setLast(point(number, hash))
+                        .setBytes(ends.getBytes() + value.length));
+        return value.length;
+    }
+
+    private void dropOldest(AuditHead.Builder head) {
+        long limit = head.getLimitBytes();
+        long overflow = head.getChains(OVERFLOW).getBytes();
+        long excess = head.getChains(MAIN).getBytes() + overflow - limit;
+        if (excess < 0) {
+            return;
+        }
+        int chain = overflow > limit / OVERFLOW_SHARE ? OVERFLOW : MAIN;
+        AuditChainEnds.Builder ends = head.getChains(chain).toBuilder();
+        long bytes = Math.min(excess + limit / DROPPED_SHARE, DROPPED_BYTES_MAX);
+        for (AuditTables.Row row :
+                rows.rowsAfter(chain, ends.getDropped().getRecord(), DROPPED_ROWS_MAX, bytes)) {
+            rows.deleteRow(chain, row.number());
+            ends.setDropped(point(row.number(), storedHash(row.value())))
+                    .setBytes(Math.max(0, ends.getBytes() - row.value().length));
+        }
+        head.setChains(chain, ends);
+    }
+
+    AuditHead head() {
+        AuditHead head = parse(rows.state(HEAD), 0, AuditHead.getDefaultInstance());
+        if (head.getChainsCount() == CHAINS) {
+            return head;
+        }
+        return AuditHead.newBuilder()
+                .setLimitBytes(LIMIT_BYTES)
+                .addAllChains(Collections.nCopies(CHAINS, AuditChainEnds.getDefaultInstance()))
+                .build();
+    }
+
+    private static long lastNumber(AuditProto.AuditHeadOrBuilder head) {
+        return Math.max(
+                head.getChains(MAIN).getLast().getRecord(),
+                head.getChains(OVERFLOW).getLast().getRecord());
+    }
+
+    private static List<Long> dropped(AuditProto.AuditHeadOrBuilder head) {
+        return List.of(
+                head.getChains(MAIN).getDropped().getRecord(),
+                head.getChains(OVERFLOW).getDropped().getRecord());
+    }
+
+    static AuditPoint point(long number, ByteString hash) {
+        return AuditPoint.newBuilder().setRecord(number).setHash(hash).build();
+    }
+
+    static ByteString storedHash(byte[] value) {
+        return ByteString.copyFrom(value, 0, Math.min(HASH_BYTES, value.length));
+    }
+
+    /** SHA-256 over the hash before, the number, and the record in this row. */
+    static ByteString hash(ByteString before, long number, byte[] value) {
+        try {
+            MessageDigest digest = MessageDigest.getInstance("SHA-256");
+            digest.update(before.toByteArray());
+            digest.update(ByteBuffer.allocate(Long.BYTES).putLong(number).array());
+            int from = Math.min(HASH_BYTES, value.length);
+            digest.update(value, from, value.length - from);
+            return ByteString.copyFrom(digest.digest());
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("every JDK has SHA-256", e);
+        }
+    }
+
+    /** The record in a row. An unreadable one is empty. */
+    static AuditRecord recordOf(byte[] value) {
+        return parse(value, HASH_BYTES, AuditRecord.getDefaultInstance());
+    }
+
+    @SuppressWarnings("unchecked") // A message's parser makes messages of its class.
+    private static <M extends MessageLite> M parse(byte @Nullable [] value, int from, M empty) {
+        if (value == null || value.length < from) {
+            return empty;
+        }
+        try {
+            return (M) empty.getParserForType().parseFrom(value, from, value.length - from);
+        } catch (InvalidProtocolBufferException _) {
+            return empty;
+        }
+    }
+}

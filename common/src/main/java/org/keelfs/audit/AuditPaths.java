@@ -1,0 +1,93 @@
+package org.keelfs.audit;
+
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.EntryRow;
+import org.keelfs.namespace.LinkRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+
+/**
+ * Finds the paths of one volume's inodes, as VOLUME:/DIRECTORY/NAME. A file with several names gets
+ * its first one. Lives for one command, and caches the paths of directories.
+ */
+public final class AuditPaths {
+    /** Bounds the work for one path. A deeper path loses its beginning. */
+    private static final int DEPTH_MAX = 256;
+
+    private final Tables tables;
+    private final int volume;
+    private final Map<InodeId, String> directories = new HashMap<>();
+
+    public AuditPaths(Tables tables, int volume) {
+        this.tables = tables;
+        this.volume = volume;
+    }
+
+    /** Stands for the path of an inode that has none in this volume. */
+    public static String unknown(InodeId inode) {
+        return "(inode " + Long.toUnsignedString(inode.value()) + ")";
+    }
+
+    /** The path of an inode, or {@link #unknown}. */
+    public String of(InodeId inode) {
+        String path = find(inode);
+        if (path == null) {
+            return unknown(inode);
+        }
+        return path.indexOf('/') < 0 ? path + "/" : AuditTexts.shortened(path);
+    }
+
+    /** The path of a name, which need not exist. */
+    public String of(InodeId directory, Name name) {
+        String above = find(directory);
+        if (above != null) {
+            directories.put(directory, above);
+        }
+        return AuditTexts.shortened(
+                (above == null ? unknown(directory) : above) + "/" + AuditTexts.name(name.bytes()));
+    }
+
+    /** A directory has moved. */
+    void forget() {
+        directories.clear();
+    }
+
+    private @Nullable String find(InodeId inode) {
+        if (directories.isEmpty()) {
+            VolumeRow row = tables.volume(volume);
+            if (row == null) {
+                return null;
+            }
+            directories.put(row.root(), Printable.of(row.name()) + ":");
+        }
+        return find(inode, DEPTH_MAX);
+    }
+
+    private @Nullable String find(InodeId inode, int depthLeft) {
+        String known = directories.get(inode);
+        if (known != null) {
+            return known;
+        }
+        if (depthLeft == 0) {
+            return "...";
+        }
+        List<LinkRow> links = tables.links(inode, 1);
+        if (links.isEmpty()) {
+            return null;
+        }
+        LinkRow link = links.getFirst();
+        EntryRow entry = tables.entryAt(link.directory(), link.position());
+        String above = entry == null ? null : find(link.directory(), depthLeft - 1);
+        if (entry == null || above == null) {
+            return null;
+        }
+        directories.put(link.directory(), above);
+        return AuditTexts.shortened(above + "/" + AuditTexts.name(entry.name().bytes()));
+    }
+}

@@ -1,0 +1,117 @@
+package org.keelfs.audit;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.wire.proto.AuditProto.AuditAlert;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditUsage;
+
+/**
+ * What one holder of a certificate has done lately: the bytes of its records today, and its counts
+ * of reads, removals and refusals. Lives for one record.
+ */
+final class HolderUsage {
+    private static final long WINDOW_MS = 600_000;
+    private static final int WINDOWS_PER_DAY = 144;
+
+    /** Today and the week before. */
+    private static final int DAYS = 8;
+
+    /** An alert needs this many times the busiest window of the week, and more than this count. */
+    private static final int FACTOR = 10;
+
+    private static final long COUNT_MIN = 1_000;
+
+    /** The server's reads and the mount's opens count apart: most files have both. */
+    private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
+
+    private final long window;
+    private final long[] counts = new long[KINDS.size()];
+    private final long[] peaks = new long[DAYS * KINDS.size()];
+    private long bytes;
+
+    HolderUsage(AuditUsage stored, long nowMs) {
+        window = nowMs / WINDOW_MS;
+        long day = window / WINDOWS_PER_DAY;
+        long storedDay = stored.getWindow() / WINDOWS_PER_DAY;
+        if (stored.getCountsCount() != counts.length || stored.getPeaksCount() != peaks.length) {
+            return;
+        }
+        bytes = day == storedDay ? stored.getBytes() : 0;
+        // The peaks of today come first.
+        int shift = Math.clamp(day - storedDay, 0, DAYS) * KINDS.size();
+        for (int i = shift; i < peaks.length; i++) {
+            peaks[i] = stored.getPeaks(i - shift);
+        }
+        for (int kind = 0; kind < counts.length; kind++) {
+            if (window == stored.getWindow()) {
+                counts[kind] = stored.getCounts(kind);
+            } else if (shift < peaks.length) {
+                peaks[shift + kind] = Math.max(peaks[shift + kind], stored.getCounts(kind));
+            }
+        }
+    }
+
+    /** Bytes of the holder's records today. */
+    long bytes() {
+        return bytes;
+    }
+
+    /** Counts a record. Returns an alert for each count that has just become unusual. */
+    List<AuditAlert> add(AuditStamp stamp, List<AuditEvent> events, long recordBytes) {
+        bytes += recordBytes;
+        long[] before = counts.clone();
+        for (AuditEvent event : events) {
+            int kind = kindOf(event);
+            if (kind >= 0) {
+                counts[kind] += 1 + event.getRepeats();
+            }
+        }
+        List<AuditAlert> alerts = new ArrayList<>();
+        for (int kind = 0; kind < counts.length; kind++) {
+            long usual = 0;
+            for (int i = kind; i < peaks.length; i += KINDS.size()) {
+                usual = Math.max(usual, peaks[i]);
+            }
+            long limit = Math.max(COUNT_MIN + 1, FACTOR * usual);
+            if (before[kind] < limit && counts[kind] >= limit) {
+                String text =
+                        "%s has %d %s within ten minutes, and had at most %d in the last week: keelfs audit show --user %s --since 10m"
+                                .formatted(
+                                        stamp.who(),
+                                        counts[kind],
+                                        KINDS.get(kind),
+                                        usual,
+                                        stamp.who());
+                alerts.add(
+                        AuditChains.alert(
+                                KINDS.get(kind) + ":" + stamp.who(), text, stamp.timeMs()));
+            }
+        }
+        return alerts;
+    }
+
+    private static int kindOf(AuditEvent event) {
+        if (event.getErrno() != 0) {
+            return CommandTrail.isRefusal(event.getErrno()) ? KINDS.indexOf("refusals") : -1;
+        }
+        return switch (event.getAction()) {
+            case "read" -> KINDS.indexOf("reads");
+            case "open" -> KINDS.indexOf("opens");
+            case "unlink", "rmdir" -> KINDS.indexOf("removals");
+            case "rename" -> event.getDetail().isEmpty() ? -1 : KINDS.indexOf("removals");
+            default -> -1;
+        };
+    }
+
+    AuditUsage stored() {
+        var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes);
+        for (long count : counts) {
+            out.addCounts(count);
+        }
+        for (long peak : peaks) {
+            out.addPeaks(peak);
+        }
+        return out.build();
+    }
+}

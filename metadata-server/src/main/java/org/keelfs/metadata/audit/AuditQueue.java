@@ -1,0 +1,93 @@
+package org.keelfs.metadata.audit;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.audit.AuditCommand.Pending;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditSource;
+
+/**
+ * The events that wait for their record, by holder. A holder with too many events gets them counted
+ * instead of listed, and takes no room from others. Thread-safe.
+ */
+final class AuditQueue {
+    static final String NOT_LISTED = "too many to list";
+
+    /** Events of one record. */
+    private static final int RECORD_EVENTS = 1_024;
+
+    /**
+     * Events of one holder, and of all holders: two reports of a mount, and about 20 MB of heap.
+     */
+    private static final int HOLDER_EVENTS_MAX = 20_000;
+
+    private static final int EVENTS_MAX = 100_000;
+
+    /** A holder always has room for this many events. */
+    private static final int SURE_EVENTS = 128;
+
+    /** The events of one holder for one record. */
+    record Batch(String holder, List<Pending> events) {}
+
+    private record Counted(String action, AuditSource source, int errno) {}
+
+    private static final class Waiting {
+        final ArrayDeque<Pending> events = new ArrayDeque<>();
+        final Map<Counted, Long> counts = new LinkedHashMap<>();
+    }
+
+    private final LinkedHashMap<String, Waiting> holders = new LinkedHashMap<>();
+    private int eventCount;
+
+    /**
+     * @param listed false: the event is only counted
+     */
+    synchronized void add(String holder, Pending pending, boolean listed) {
+        Waiting waiting = holders.computeIfAbsent(holder, _ -> new Waiting());
+        int own = waiting.events.size();
+        if (listed && (own < SURE_EVENTS || (own < HOLDER_EVENTS_MAX && eventCount < EVENTS_MAX))) {
+            waiting.events.add(pending);
+            eventCount++;
+        } else {
+            AuditEvent event = pending.event();
+            waiting.counts.merge(
+                    new Counted(event.getAction(), event.getSource(), event.getErrno()),
+                    1 + event.getRepeats(),
+                    Long::sum);
+        }
+    }
+
+    /** Takes the next record's events, from each holder in turn. Null: nothing waits. */
+    synchronized @Nullable Batch take() {
+        Map.Entry<String, Waiting> first = holders.pollFirstEntry();
+        if (first == null) {
+            return null;
+        }
+        Waiting waiting = first.getValue();
+        List<Pending> events = new ArrayList<>();
+        waiting.counts.forEach(
+                (kind, count) -> {
+                    var event =
+                            AuditEvent.newBuilder()
+                                    .setAction(kind.action())
+                                    .setSource(kind.source())
+                                    .setErrno(kind.errno())
+                                    .setRepeats(count - 1)
+                                    .setDetail(NOT_LISTED);
+                    events.add(new Pending(event.build(), 0, null));
+                });
+        waiting.counts.clear();
+        while (events.size() < RECORD_EVENTS && !waiting.events.isEmpty()) {
+            events.add(waiting.events.remove());
+            eventCount--;
+        }
+        if (!waiting.events.isEmpty()) {
+            holders.put(first.getKey(), waiting);
+        }
+        return new Batch(first.getKey(), events);
+    }
+}

@@ -1,0 +1,80 @@
+package org.keelfs.metadata.audit;
+
+import java.util.HashSet;
+import java.util.Set;
+import org.keelfs.audit.AuditChains;
+import org.keelfs.base.Clock;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.wire.proto.AuditProto.AuditPoint;
+import org.keelfs.wire.proto.MetadataProto.LogMark;
+
+/**
+ * Compares the audit log with the marks that nodes show, and records each contradiction in the log:
+ * the node gets a new mark next. Confined to the service's executor.
+ */
+public final class AuditWitnesses {
+    private final MetadataLog log;
+    private final Clock clock;
+
+    /** The newest record when this term began. */
+    private final long lastAtStart;
+
+    /** What this term has recorded. All nodes tell of the same gap, and a node may ask for ever. */
+    private final Set<String> recorded = new HashSet<>();
+
+    public AuditWitnesses(MetadataLog log, Clock clock) {
+        this.log = log;
+        this.clock = clock;
+        this.lastAtStart = log.read(tables -> new AuditChains(tables.audit()).lastNumber());
+    }
+
+    /** A node shows a mark of this database. */
+    public void onKnownMark(LogMark mark, String node) {
+        long number =
+                log.read(
+                        tables ->
+                                new AuditChains(tables.audit()).contradicted(mark.getAuditList()));
+        if (number > lastAtStart) {
+            note(
+                    "cut off",
+                    "tampering",
+                    "the audit log was cut off after record %d: %s knows record %d"
+                            .formatted(lastAtStart, node, number));
+        } else if (number > 0) {
+            note(
+                    "rewritten",
+                    "tampering",
+                    "the audit log was rewritten or cut off: %s knows another record %d"
+                            .formatted(node, number));
+        }
+    }
+
+    /** A node shows a mark of a later state of the database. */
+    public void onLaterMark(LogMark mark, String node) {
+        long known = mark.getAuditList().stream().mapToLong(AuditPoint::getRecord).max().orElse(0);
+        note(
+                "restore",
+                "restore",
+                "the metadata is an older copy: %s knows the audit log up to record %d, and the copy ends with record %d"
+                        .formatted(node, known, lastAtStart));
+    }
+
+    /**
+     * A node shows a mark with a wrong signature. A forger of the log may have replaced the key.
+     */
+    public void onForeignMark(String node) {
+        note(
+                "foreign " + node,
+                "witness",
+                "%s cannot vouch for the audit log: its mark is not signed with the key of this database"
+                        .formatted(node));
+    }
+
+    private void note(String key, String action, String text) {
+        if (recorded.add(key)) {
+            var _ =
+                    log.submit(new AuditCommand.Gap(action, text, clock.wallNs() / 1_000_000))
+                            .join();
+        }
+    }
+}

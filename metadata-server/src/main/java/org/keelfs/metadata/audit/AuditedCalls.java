@@ -1,0 +1,241 @@
+package org.keelfs.metadata.audit;
+
+import com.google.protobuf.Message;
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.EnumSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditTexts;
+import org.keelfs.base.Errno;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.metadata.people.ChangePeopleCommand;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import org.keelfs.wire.proto.MetadataProto.BackupRequest;
+import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
+import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
+
+/**
+ * Watches the calls of a term, and records them with their results. A new kind of call is recorded
+ * unless it is listed here. Thread-safe.
+ */
+public final class AuditedCalls {
+    /** The routine of mounts and servers. The gate and the commands record what matters of it. */
+    private static final Set<RpcMethod> ROUTINE =
+            EnumSet.of(
+                    RpcMethod.SUBMIT,
+                    RpcMethod.LOOKUP,
+                    RpcMethod.GET_INODE,
+                    RpcMethod.READ_DIRECTORY,
+                    RpcMethod.ACQUIRE_LEASE,
+                    RpcMethod.ACQUIRE_LEASES,
+                    RpcMethod.RECLAIM_LEASES,
+                    RpcMethod.RETURN_LEASE,
+                    RpcMethod.RETURN_LEASES,
+                    RpcMethod.SEALED,
+                    RpcMethod.STATFS,
+                    RpcMethod.LOCK,
+                    RpcMethod.EXPLAIN,
+                    RpcMethod.STATUS,
+                    RpcMethod.REGISTER_NODE,
+                    RpcMethod.HEARTBEAT,
+                    RpcMethod.CHUNK_REPORT,
+                    RpcMethod.CERTIFICATES,
+                    RpcMethod.RECORD_CERTIFICATES,
+                    RpcMethod.ADD_MEMBER,
+                    RpcMethod.LIST_PEOPLE,
+                    RpcMethod.RESOLVE_NAMES,
+                    RpcMethod.WHO_AM_I);
+
+    private final AuditLog log;
+    private final Executor executor;
+    private final MountEvents mounts;
+
+    /**
+     * @param executor of the services
+     */
+    public AuditedCalls(AuditLog log, Executor executor, Sessions sessions) {
+        this.log = log;
+        this.executor = executor;
+        this.mounts = new MountEvents(log, sessions);
+    }
+
+    /**
+     * The same handler, with its calls recorded. A call that is watched already is recorded once.
+     */
+    public RpcHandler around(RpcHandler service) {
+        return rpc ->
+                service.onRequest(
+                        ROUTINE.contains(rpc.method()) || rpc instanceof WatchedCall
+                                ? rpc
+                                : new WatchedCall(rpc));
+    }
+
+    /** Whether a request only asks, or goes on with a command that is on record. */
+    private static boolean isQuiet(Message request) {
+        return switch (request) {
+            case RenewRequest _, LayoutRequest _ -> true;
+            case VolumeRequest r -> !r.hasCreate();
+            case FsckRequest r -> r.getRun() != 0;
+            case BackupRequest r -> r.getOffset() != 0;
+            case ChangeNodeRequest r -> r.getWaits();
+            case AuditReadRequest r -> r.hasCursor();
+            case AuditVerifyRequest r -> r.hasCursor();
+            default -> false;
+        };
+    }
+
+    private final class WatchedCall implements RpcRequest {
+        private final RpcRequest rpc;
+        private volatile @Nullable Message request;
+
+        WatchedCall(RpcRequest rpc) {
+            this.rpc = rpc;
+        }
+
+        /** A report is queued before its call is: the call may end the session. */
+        @Override
+        public <M extends MessageLite> M decode(Parser<M> parser) {
+            M decoded = rpc.decode(parser);
+            request = (Message) decoded;
+            switch (decoded) {
+                case RenewRequest r -> onReport(r.getSession(), r.getReport());
+                case CloseSessionRequest r -> onReport(r.getSession(), r.getReport());
+                default -> {}
+            }
+            return decoded;
+        }
+
+        private void onReport(long session, MountReport report) {
+            if (report.getAccessesCount() > 0) {
+                executor.execute(() -> mounts.onReport(peer(), session, report.getAccessesList()));
+            }
+        }
+
+        @Override
+        public void reply(MessageLite body, List<PayloadBuffer> payload) {
+            if (request instanceof LayoutRequest wants && body instanceof LayoutReply layouts) {
+                executor.execute(() -> mounts.onLayouts(peer(), wants, layouts));
+            } else {
+                note((Message) body, "");
+            }
+            rpc.reply(body, payload);
+        }
+
+        /** The caller repeats a call that found the server busy. */
+        @Override
+        public void fail(RpcStatus status, String message) {
+            if (status == RpcStatus.REFUSED || status == RpcStatus.FAILED) {
+                note(null, message);
+            }
+            rpc.fail(status, message);
+        }
+
+        /**
+         * A caller cannot make the server write for each of its failures: these wait in the queue.
+         */
+        private void note(@Nullable Message reply, String failure) {
+            Message asked = request;
+            if (asked == null || isQuiet(asked)) {
+                return;
+            }
+            var event =
+                    AuditEvent.newBuilder()
+                            .setAction(CallTexts.action(method(), asked))
+                            .setErrno(
+                                    reply == null ? Errno.EPERM.number() : CallTexts.errno(reply));
+            String detail = CallTexts.detail(asked);
+            if (asked instanceof OpenSessionRequest open) {
+                detail = "volume=" + open.getVolume() + " from=" + peer().address();
+                if (reply instanceof OpenSessionReply opened && opened.getErrno() == 0) {
+                    event.setSession(opened.getSession());
+                    detail +=
+                            " role="
+                                    + CallTexts.word(
+                                            RightsCodec.decode(opened.getRights().getRole())
+                                                    .name());
+                }
+            } else if (asked instanceof ChangePeopleRequest change) {
+                event.setAction(CallTexts.word(change.getAction().name()));
+                detail = ChangePeopleCommand.describe(change);
+            } else if (asked instanceof CloseSessionRequest close) {
+                event.setSession(close.getSession());
+                detail = "";
+            }
+            event.setDetail(
+                    AuditTexts.text(
+                            (detail + (failure.isEmpty() ? "" : " (" + failure + ")")).strip()));
+            if (event.getErrno() == 0) {
+                log.write(callerName(), event);
+            } else {
+                log.add(callerName(), event);
+            }
+        }
+
+        @Override
+        public RpcMethod method() {
+            return rpc.method();
+        }
+
+        @Override
+        public void reserve(long heapBytes) {
+            rpc.reserve(heapBytes);
+        }
+
+        @Override
+        public PayloadBuffer payload() {
+            return rpc.payload();
+        }
+
+        @Override
+        public RpcPeer peer() {
+            return rpc.peer();
+        }
+
+        @Override
+        public String callerName() {
+            return rpc.callerName();
+        }
+
+        @Override
+        public Role role() {
+            return rpc.role();
+        }
+
+        @Override
+        public long deadlineNs() {
+            return rpc.deadlineNs();
+        }
+
+        @Override
+        public boolean isCancelled() {
+            return rpc.isCancelled();
+        }
+
+        @Override
+        public void tellProgress() {
+            rpc.tellProgress();
+        }
+    }
+}

@@ -1,0 +1,111 @@
+package org.keelfs.metadata.audit;
+
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.CommandTrail;
+import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Errno;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionId;
+import org.keelfs.rpc.RpcPeer;
+import org.keelfs.wire.proto.AuditProto.AccessBatch;
+import org.keelfs.wire.proto.AuditProto.AccessValue;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditSource;
+import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+
+/** Turns the layouts and the reports of mounts into events. Confined to the service's executor. */
+final class MountEvents {
+    /** A file's layouts count as one read or write for this long. */
+    private static final long AGAIN_MS = 600_000;
+
+    /** Files to remember, about 100 bytes each. A forgotten file is recorded once more. */
+    private static final int FILES_MAX = 65_536;
+
+    private static final int SESSIONS_MAX = 4_096;
+
+    private record FileUse(long session, long inode, boolean write) {}
+
+    private final AuditLog log;
+    private final Sessions sessions;
+    private final Map<FileUse, Long> recordedMs = BoundedMap.fifo(FILES_MAX);
+    private final Map<Long, Long> lastBatch = BoundedMap.lru(SESSIONS_MAX);
+
+    MountEvents(AuditLog log, Sessions sessions) {
+        this.log = log;
+        this.sessions = sessions;
+    }
+
+    /** The first layout of a file gives the session its bytes. */
+    void onLayouts(RpcPeer peer, LayoutRequest request, LayoutReply reply) {
+        Session session = session(peer, request.getSession());
+        if (session == null) {
+            return;
+        }
+        long nowMs = log.nowMs();
+        for (int i = 0; i < Math.min(request.getWantsCount(), reply.getLayoutsCount()); i++) {
+            Layout layout = reply.getLayouts(i);
+            if (layout.getErrno() != 0 || layout.getReplicasCount() == 0) {
+                continue;
+            }
+            var use =
+                    new FileUse(
+                            request.getSession(),
+                            request.getWants(i).getInode(),
+                            layout.getWritable() || request.getWants(i).getWrite());
+            Long beforeMs = recordedMs.get(use);
+            if (beforeMs == null || Math.abs(nowMs - beforeMs) >= AGAIN_MS) {
+                recordedMs.put(use, nowMs);
+                log.add(
+                        peer.commonName(),
+                        session,
+                        AuditEvent.newBuilder()
+                                .setAction(use.write() ? "write" : "read")
+                                .setInode(use.inode()),
+                        null);
+            }
+        }
+    }
+
+    /** The mount names only inodes and kinds. The paths and the words are the server's. */
+    void onReport(RpcPeer peer, long sessionId, List<AccessBatch> batches) {
+        Session session = session(peer, sessionId);
+        if (session == null) {
+            return;
+        }
+        for (AccessBatch batch : batches) {
+            if (batch.getNumber() > lastBatch.getOrDefault(sessionId, 0L)) {
+                lastBatch.put(sessionId, batch.getNumber());
+                batch.getAccessesList()
+                        .forEach(access -> onAccess(peer.commonName(), session, access));
+            }
+        }
+    }
+
+    private void onAccess(String holder, Session session, AccessValue access) {
+        var event =
+                AuditEvent.newBuilder()
+                        .setSource(AuditSource.REPORTED_BY_MOUNT)
+                        .setAction(CallTexts.word(access.getKind().name().replace("ACCESS_", "")))
+                        .setInode(access.getInode())
+                        .setErrno(access.getErrno() == 0 ? 0 : Errno.of(access.getErrno()).number())
+                        .setRepeats(Integer.toUnsignedLong(access.getRepeats()))
+                        .setDetail(access.getInode() == 0 ? AuditQueue.NOT_LISTED : "");
+        CommandTrail.setUser(event, session.rights(), access.getUid());
+        log.add(
+                holder,
+                session,
+                event,
+                access.getName().isEmpty() ? null : Name.of(access.getName().toByteArray()));
+    }
+
+    private @Nullable Session session(RpcPeer peer, long id) {
+        Session session = sessions.find(new SessionId(id));
+        return session != null && session.subject().equals(peer.subject()) ? session : null;
+    }
+}
