@@ -11,6 +11,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Caller;
 import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
 
 /**
  * A POSIX access control list (acl(5)). Immutable. The entries are in the order of Linux: owner,
@@ -231,6 +232,29 @@ public final class Acl {
             }
         }
         return false;
+    }
+
+    /**
+     * Whether one of the ids of a session, which does not own the file, gets all rights of the
+     * mask.
+     */
+    boolean allows(SessionRights rights, int owningGroup, int mask) {
+        boolean matched = false;
+        for (AclEntry e : entries) {
+            boolean allowed = (e.permissions & mask) == mask;
+            boolean matches =
+                    switch (e.tag) {
+                        case USER -> rights.hasUid(e.id);
+                        case GROUP_OBJ -> rights.hasGid(owningGroup);
+                        case GROUP -> rights.hasGid(e.id);
+                        default -> false;
+                    };
+            if (matches && (allowed || (e.tag == USER && rights.isPerson()))) {
+                return allowed && maskAllows(mask);
+            }
+            matched |= matches;
+        }
+        return !matched && (permissionsOf(OTHER) & mask) == mask;
     }
 
     private boolean maskAllows(int mask) {

@@ -27,8 +27,8 @@ import org.keelfs.register.Hint;
  * @param hint for the next seal (R4), or null. Its digest is that of the chunk's contents, so it is
  *     kept until the chunk gets a writer
  * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
- * @param exposed an evicted session could still reach the chunk: it is fenced before it is dropped
- *     (R11)
+ * @param exposed an evicted session, or a former writer below the role root, could still reach the
+ *     chunk: it is fenced before it is dropped (R11)
  * @param frozenEpoch epoch of the last freeze, in which the chunk was OPEN without a writer; 0 when
  *     it was never frozen
  * @param origin the frozen chunk that this copy begins with, until the copy is recorded OPEN; the

@@ -12,10 +12,10 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 
 /**
- * Clones whole chunks by reference: both files then have the same frozen chunks. open(2) checked
- * the user's right to read and write. The metadata server checks the leases: the sender holds WRITE
- * on the target, and no other session holds WRITE on the source. EAGAIN when a chunk of the source
- * is not OPEN in an epoch without a writer.
+ * Clones whole chunks by reference: both files then have the same frozen chunks. The metadata
+ * server first recalls the leases of other sessions on both files. open(2) and {@link CommandGate}
+ * check the rights to read and write. EAGAIN when a chunk of the source is not OPEN in an epoch
+ * without a writer.
  *
  * @param source file to clone from
  * @param target file to clone to; its chunks in this range are dropped
@@ -82,7 +82,7 @@ public record CloneCommand(
     }
 
     private static boolean isCloneable(ChunkRow row) {
-        return row.origin() == null && (row.isFrozen() || row.isFreezable());
+        return row.origin() == null && (row.isFrozen() || (row.isFreezable() && !row.exposed()));
     }
 
     private boolean isRangeSane(int chunkBytes) {

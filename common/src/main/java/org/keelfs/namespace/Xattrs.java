@@ -57,6 +57,11 @@ public final class Xattrs {
         return name.equals(Acl.ACCESS) || name.equals(Acl.DEFAULT);
     }
 
+    /** Whether getxattr(2) gives this attribute to a caller without CAP_SYS_ADMIN. */
+    static boolean isShownWithoutCapability(Name name, boolean mayRead) {
+        return !Namespace.TRUSTED.holds(name) && (mayRead || !Namespace.USER.holds(name));
+    }
+
     /** Throws like getxattr(2) for names that no file can have. */
     public static void requireNamespace(Name name) {
         var _ = namespaceOrThrow(name);

@@ -149,8 +149,11 @@ public sealed interface ChunkChange {
     /**
      * A writer returned its lease, and every replica has everything. So its epoch is the readers'
      * from now on (R2).
+     *
+     * @param trusted false: the writer may still use its capability. So the epoch gets no other
+     *     writer, and is not frozen
      */
-    record HandOver(WholeChunk whole, long writer) implements ChunkChange {
+    record HandOver(WholeChunk whole, long writer, boolean trusted) implements ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
             ChunkRow row = tables.chunk(whole.chunk());
@@ -160,8 +163,9 @@ public sealed interface ChunkChange {
                     || row.lastWriter() != writer) {
                 return null;
             }
-            tables.putChunk(row.handedOver(whole.digest()));
-            return row.handedOver(whole.digest());
+            ChunkRow next = (trusted ? row : row.withExposed()).handedOver(whole.digest());
+            tables.putChunk(next);
+            return next;
         }
     }
 

@@ -10,6 +10,8 @@ import org.keelfs.base.Invariant;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
 
@@ -20,6 +22,7 @@ import org.keelfs.register.WholeChunk;
 public class ChunkRequest {
     final SessionId session;
     final int volume;
+    final SessionRights rights;
     final List<ChunkWant> wants;
     final @Nullable ChunkAnswer[] answers;
 
@@ -42,10 +45,17 @@ public class ChunkRequest {
      */
     record Pending(ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before) {}
 
+    /** A request of a session with the role root. */
+    public ChunkRequest(SessionId session, int volume, List<ChunkWant> wants) {
+        this(session, volume, SessionRights.ROOT, wants);
+    }
+
     /**
      * @param volume that the session mounts
      */
-    public ChunkRequest(SessionId session, int volume, List<ChunkWant> wants) {
+    public ChunkRequest(
+            SessionId session, int volume, SessionRights rights, List<ChunkWant> wants) {
+        this.rights = rights;
         this.session = session;
         this.volume = volume;
         this.wants = wants;
@@ -54,6 +64,14 @@ public class ChunkRequest {
 
     public final SessionId session() {
         return session;
+    }
+
+    /**
+     * Whether the session may seal the chunk itself. A sealer decides the contents, so a node seals
+     * for the others.
+     */
+    public final boolean maySeal(ChunkRow row) {
+        return !rights.isLimited() || row.lastWriter() == session.value();
     }
 
     /** The changes that the driver must record now. */

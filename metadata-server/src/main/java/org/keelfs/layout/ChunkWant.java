@@ -21,10 +21,20 @@ public record ChunkWant(
         long knownEpoch,
         boolean newEpoch,
         Use use) {
+    /** The same want of a session that may only read the file. */
+    ChunkWant readOnly() {
+        return use == Use.FREEZE
+                ? this
+                : new ChunkWant(
+                        inode, index, write, wrappedKey, knownEpoch, newEpoch, Use.READ_ONLY);
+    }
+
     /** The purpose for which a chunk is wanted. */
     public enum Use {
         /** To read; a holder of WRITE may write in the epoch unless the chunk is frozen. */
         READ,
+        /** To read, by a session that has no right to write the file. */
+        READ_ONLY,
         /** To write. */
         CHANGE,
         /** To clone. The epoch must have no writer. */

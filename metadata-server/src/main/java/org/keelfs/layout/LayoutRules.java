@@ -66,7 +66,9 @@ public class LayoutRules {
 
     /** Whether the session gets a read-only layout, even if it holds WRITE. */
     static boolean asReader(ChunkRow row, Ask ask) {
-        return (row.isFrozen() && !ask.changes()) || ask.want().use() == Use.FREEZE;
+        return (row.isFrozen() && !ask.changes())
+                || ask.want().use() == Use.FREEZE
+                || ask.want().use() == Use.READ_ONLY;
     }
 
     /**
@@ -107,6 +109,10 @@ public class LayoutRules {
                 && isSealedByAnother(row, ask, sealing, sealerLives, nowNs)) {
             // Otherwise a busy reader could end each SHARED epoch before it is OPEN.
             return LayoutDecision.WAIT;
+        }
+        if (ask.want().use() == Use.FREEZE && row.opened() && row.exposed()) {
+            // The last writer could change the clone with its capability.
+            return LayoutDecision.FRESH;
         }
         if (!fits) {
             boolean goesOn = readers && !reads && mayTakeOver(row, ask);

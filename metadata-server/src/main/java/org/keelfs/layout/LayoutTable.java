@@ -22,10 +22,14 @@ import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Reach;
 import org.keelfs.namespace.Restores;
+import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Hint;
@@ -150,6 +154,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
+        want = request.rights.isLimited() ? allowed(request, want, inode, tables) : want;
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
         }
@@ -183,17 +188,71 @@ public final class LayoutTable<R extends ChunkRequest> {
             request.toRecall.add(want.inode());
             return null;
         }
+        return carryOut(request, i, ask, row, decision, volume);
+    }
+
+    /**
+     * The want of a session below the role root, as far as its rights go. Throws if they forbid it.
+     */
+    private ChunkWant allowed(R request, ChunkWant want, @Nullable InodeRow inode, Tables tables) {
+        SessionRights rights = request.rights;
+        if (inode == null) {
+            FsException.require(
+                    rights.role() == VolumeRole.WRITER, Errno.EROFS, "a reader creates no file");
+            return want;
+        }
+        var reach =
+                new Reach(
+                        tables,
+                        request.session,
+                        rights,
+                        id -> leases.held(request.session, id).mode() != LeaseMode.NONE);
+        FsException.require(
+                reach.includes(inode)
+                        && SessionPermissions.allows(
+                                tables, rights, inode, SessionPermissions.Use.READ),
+                Errno.EACCES,
+                "no right to read");
+        if (SessionPermissions.allows(tables, rights, inode, SessionPermissions.Use.WRITE)) {
+            return want;
+        }
+        // A reader of a SHARED epoch has to impose values, and so could write.
+        FsException.require(
+                !want.write() && want.use() != ChunkWant.Use.SHARED,
+                SessionPermissions.refusal(rights, SessionPermissions.Use.WRITE),
+                "no right to write");
+        return want.readOnly();
+    }
+
+    private @Nullable ChunkAnswer carryOut(
+            R request,
+            int i,
+            LayoutRules.Ask ask,
+            @Nullable ChunkRow row,
+            LayoutDecision decision,
+            VolumeRow volume) {
+        ChunkWant want = ask.want();
         long writer = writer(row, ask);
         if (row == null) {
+            boolean inFile = FileSize.hasChunk(want.index(), volume.chunkBytes());
             return switch (decision) {
                 case ABSENT -> ChunkAnswer.ABSENT;
                 case CREATE -> later(request, i, create(want, writer, volume, inFile));
                 default -> ChunkAnswer.refused(Errno.ENOLCK);
             };
         }
+        if (request.rights.isLimited() && decision != LayoutDecision.TAKE_OVER) {
+            // The next writer needs a fresh epoch, so that this capability reads no later bytes.
+            handedOver.remove(row.id());
+        }
+        Sealing sealing = sealings.get(row.id());
         return switch (decision) {
-            case GO_ON, CONTINUE_SEAL ->
-                    ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
+            // A second order to a node would be a second sealer (R3).
+            case CONTINUE_SEAL ->
+                    request.maySeal(row)
+                            ? ChunkAnswer.of(row, sealing == null ? null : sealing.hint())
+                            : later(request, i, draw(want, row, writer));
+            case GO_ON -> ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
             case FRESH -> later(request, i, draw(want, row, writer));
             case TAKE_OVER -> later(request, i, takeOver(want, row, writer));
             case COPY -> later(request, i, copy(want, row, writer));

@@ -61,6 +61,7 @@ import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
+import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
@@ -243,12 +244,14 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
-        var layouts = new Layouts(context, epochs, nodes, table, leases, issuer);
         NodeLinks links = links(nodes);
+        var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
         var garbage = garbage(base, nodes, epochs, fencer, healer);
-        var submits = new SubmitService(context, leases, epochs, fencer, ends, disk, incarnation);
+        var gate = new SessionGate(log, leases, audit);
+        var submits =
+                new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions(log, sessions, leases);
         startTicks(base, leases::tick, locks::tick);
         IssuedCertificates issued = authority.issued(context);
@@ -272,9 +275,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var terms = new SessionService.Terms(config.leaseTermMs(), config.renewMs(), incarnation);
         var sessionService =
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
-        var reads = new ReadService(log, leases, neighbours);
+        var reads = new ReadService(log, leases, neighbours, gate);
         RpcRoutes routes = auditRoutes(base);
-        new MountService(log, sessionService, reads, submits, layouts, locks, cluster::statfs)
+        new MountService(log, gate, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);

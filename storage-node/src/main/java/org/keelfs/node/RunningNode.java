@@ -186,6 +186,7 @@ public final class RunningNode implements AutoCloseable {
                         index,
                         scrubber,
                         worker("chunk-mover", MOVERS, WAITING_MOVES_MAX),
+                        Thread.ofVirtual().name("chunk-sealer")::start,
                         node ->
                                 peers.connectToNode(
                                         node.getName(), node.getHost(), node.getPort(), 1),

@@ -124,9 +124,14 @@ class RunningNodeTest {
         assertEquals(List.of(new RegisterReply.Refused(Reason.DAMAGED)), cluster.ask(read(8, 4)));
         assertEquals(1, values(cluster.ask(read(8, 2)).getFirst()).size());
         assertEquals(List.of(new RegisterReply.Refused(Reason.DAMAGED)), cluster.ask(read(10, 1)));
-        // Who may only read may give it back, but not change it.
+        // A sealer may give it back, but not change it. A reader could forge the bytes.
+        assertEquals(
+                List.of(new SectorAnswer.CapabilityRefused(false)),
+                cluster.send(
+                        c -> c.toBuilder().setRights(CapabilityRights.READ).build(),
+                        write(10, 1, 1, bytes.sectors(2, 1))));
         UnaryOperator<Capability> reader =
-                c -> c.toBuilder().setRights(CapabilityRights.READ).build();
+                c -> c.toBuilder().setRights(CapabilityRights.READ | CapabilityRights.SEAL).build();
         assertEquals(
                 List.of(new SectorAnswer.CapabilityRefused(false)),
                 cluster.send(reader, write(10, 1, 2, bytes.sectors(2, 1))));
@@ -166,6 +171,45 @@ class RunningNodeTest {
         assertEquals(
                 List.of(new SectorAnswer.Replied(new RegisterReply.Stored(1, Digest.EMPTY))),
                 cluster.send(UnaryOperator.identity(), request));
+    }
+
+    @Test
+    void aReaderGetsNothingButReads() throws Exception {
+        var run = new SectorRun(0, 1);
+        cluster.ask(write(0, 1, 1, TestSectors.of(1, 1)));
+        UnaryOperator<Capability> reader =
+                c -> c.toBuilder().setRights(CapabilityRights.READ).build();
+        var refused = List.of(new SectorAnswer.CapabilityRefused(false));
+        for (RegisterRequest request :
+                List.of(
+                        new RegisterRequest.Write(
+                                CHUNK, EPOCH, run, at(1), TestSectors.of(1, 2), true),
+                        new RegisterRequest.Write(CHUNK, EPOCH, run, at(2), null),
+                        new RegisterRequest.Promise(CHUNK, EPOCH, null),
+                        new RegisterRequest.Fetch(CHUNK, EPOCH, run),
+                        new RegisterRequest.Stage(CHUNK, EPOCH, List.of()),
+                        new RegisterRequest.Install(CHUNK, EPOCH, List.of(), Digest.EMPTY),
+                        new RegisterRequest.Probe(CHUNK, -1))) {
+            assertEquals(refused, cluster.send(reader, request), request::toString);
+        }
+        for (RegisterRequest request :
+                List.of(read(0, 1), new RegisterRequest.Stamps(CHUNK, EPOCH, run))) {
+            assertInstanceOf(SectorAnswer.Replied.class, cluster.send(reader, request).getFirst());
+        }
+    }
+
+    @Test
+    void onlyAHealerUsesTheEpochThatNeverEnds() throws Exception {
+        var fetch = new RegisterRequest.Fetch(CHUNK, 0, new SectorRun(0, 1));
+        cluster.ask(write(0, 1, 1, TestSectors.of(1, 1)));
+        int allOfAClient = CapabilityRights.READ | CapabilityRights.WRITE | CapabilityRights.SEAL;
+        assertEquals(
+                List.of(new SectorAnswer.CapabilityRefused(false)),
+                cluster.send(c -> c.toBuilder().setRights(allOfAClient).build(), fetch));
+        assertInstanceOf(
+                SectorAnswer.Replied.class,
+                cluster.send(c -> c.toBuilder().setRights(CapabilityRights.HEAL).build(), fetch)
+                        .getFirst());
     }
 
     @Test

@@ -2,16 +2,21 @@ package org.keelfs.security.capability;
 
 /** Bits of {@code Capability.rights}. */
 public final class CapabilityRights {
-    /** Allows READ and PROBE. */
+    /** Allows READ, PROBE and STAMPS. */
     public static final int READ = 1;
 
     /** Allows WRITE. */
     public static final int WRITE = 2;
 
-    /** Allows PROMISE, STAMPS, FETCH, STAGE and INSTALL. */
+    /**
+     * Allows PROMISE, STAMPS, FETCH, STAGE, INSTALL and repairs. A sealer decides the contents of
+     * the chunk.
+     */
     public static final int SEAL = 4;
 
-    /** Rights of a node that heals a chunk. */
+    /**
+     * Rights of a node that heals a chunk. Only they allow the epoch 0, which no later epoch ends.
+     */
     public static final int HEAL = 8;
 
     private CapabilityRights() {}

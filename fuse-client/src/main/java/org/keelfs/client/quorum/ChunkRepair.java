@@ -115,6 +115,9 @@ final class ChunkRepair {
 
     /** A reader waits for this catch-up. */
     void catchUp(OpenChunk chunk) {
+        if (!chunk.mayRepair()) {
+            return;
+        }
         for (NodeId node : behind(chunk)) {
             var target = new Target(chunk, node);
             if (permits.tryAcquire()) {
@@ -179,6 +182,9 @@ final class ChunkRepair {
             SectorRun run,
             List<NodeId> damaged,
             Supplier<CompletableFuture<ReadValues>> read) {
+        if (!chunk.mayRepair()) {
+            return; // The node has found the damage itself, and reports it.
+        }
         for (NodeId node : damaged) {
             var damage = new Damage(chunk, run, node);
             if (!beingRepaired.add(damage)) {
@@ -212,6 +218,10 @@ final class ChunkRepair {
      * checksums were right, so the damage came earlier, or the replica lies.
      */
     void repairSectors(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
+        if (!chunk.mayRepair()) {
+            LOG.warn("{} at {} has bytes with a wrong tag", chunk.id(), nodes.describe(bad));
+            return;
+        }
         for (NodeId node : bad) {
             LOG.warn(
                     "{} at {} has bytes with a wrong tag; they are replaced",

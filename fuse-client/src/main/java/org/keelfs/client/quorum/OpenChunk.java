@@ -109,6 +109,11 @@ public class OpenChunk {
         return layout.getFrozen();
     }
 
+    /** Whether the nodes take catch-ups and repairs from this session. */
+    boolean mayRepair() {
+        return !layout.getReadOnly();
+    }
+
     private long renewAt(Layout fresh) {
         long leftMs = fresh.getExpiresMs() - shared.layouts().serverTimeMs();
         // A shared device keeps hours in reserve, for an outage of the metadata server.

@@ -233,7 +233,7 @@ final class SimMetadata implements SimLeases.Port {
 
     void giveBack(SessionId session, long generation, boolean inDoubt, @Nullable WholeChunk whole) {
         if (whole != null && !inDoubt) {
-            record(new ChunkChange.HandOver(whole, session.value()))
+            record(new ChunkChange.HandOver(whole, session.value(), true))
                     .ifPresent(_ -> layouts.onHandedOver(whole));
         }
         leases.giveBack(session, new LeaseReturn(generation, LeaseMode.NONE, inDoubt));

@@ -13,6 +13,7 @@ import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.model.SessionId;
+import org.keelfs.namespace.CommandGate;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
@@ -138,7 +139,8 @@ public record SubmitCommand(
         }
         trail.before(issued);
         Origin origin = new Origin(session, row.volume(), issued.caller(), issued.timeNs());
-        CommandResult result = CommandCodec.encode(issued.command().run(tables, origin));
+        CommandResult result =
+                CommandCodec.encode(CommandGate.run(tables, row.rights(), issued, origin));
         trail.after(issued, result);
         tables.putReply(session, sequence, result.toByteArray());
         return result;

@@ -8,6 +8,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Hint;
 import org.keelfs.security.capability.CapabilityKeys;
+import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.capability.CapabilitySigner;
 import org.keelfs.wire.proto.MetadataProto.NodeKey;
 import org.keelfs.wire.proto.NodeProto;
@@ -38,9 +39,14 @@ public final class CapabilityIssuer {
         return keys.keysFor(node, serverTimeMs);
     }
 
-    /** Lifetime of a session's capabilities. A shared device must outlast a dead server. */
-    public long lifeMs(ChunkRow row) {
-        return row.isShared() ? CapabilityKeys.PERIOD_MS : lifeMs;
+    /**
+     * Lifetime of a session's capabilities. A shared device must outlast a dead server. A session
+     * that may not seal can lose its right, so its capabilities stay short.
+     */
+    public long lifeMs(ChunkRow row, int rights) {
+        return row.isShared() && (rights & CapabilityRights.SEAL) != 0
+                ? CapabilityKeys.PERIOD_MS
+                : lifeMs;
     }
 
     /**
@@ -66,7 +72,8 @@ public final class CapabilityIssuer {
                         .setCreatedEpoch(row.epoch() == row.createdEpoch() ? row.epoch() : 0)
                         .setEpoch(row.epoch())
                         .setRights(rights)
-                        .setExpiresMs(serverTimeMs() + (session == 0 ? lifeMs : lifeMs(row)));
+                        .setExpiresMs(
+                                serverTimeMs() + (session == 0 ? lifeMs : lifeMs(row, rights)));
         row.replicas().nodes().forEach(node -> capability.addMembers(node.value()));
         if (hint != null) {
             capability.setHint(encode(hint));

@@ -9,6 +9,7 @@ import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.layout.ChunkAnswer;
 import org.keelfs.layout.ChunkChange;
@@ -23,15 +24,18 @@ import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
@@ -67,6 +71,7 @@ public final class Layouts {
     private final LeaseDriver recalls;
     private final CapabilityIssuer issuer;
     private final LayoutTable<Work> table;
+    private final NodeSeals seals;
 
     /** Requests of sessions whose leases are not all known yet after a restart. */
     private List<Work> parked = new ArrayList<>();
@@ -75,6 +80,7 @@ public final class Layouts {
             ServiceContext context,
             Epochs epochs,
             NodeTable nodes,
+            NodeLinks links,
             LeaseTable leases,
             LeaseDriver recalls,
             CapabilityIssuer issuer) {
@@ -86,6 +92,7 @@ public final class Layouts {
         this.nodes = nodes;
         this.leases = leases;
         this.issuer = issuer;
+        this.seals = new NodeSeals(context, nodes, links, issuer);
         this.table =
                 new LayoutTable<>(
                         leases,
@@ -100,7 +107,8 @@ public final class Layouts {
      * @param volume that it mounts
      * @param certificate SHA-256 of role and name in its certificate, 32 bytes
      */
-    public record Asker(SessionId session, int volume, ByteString certificate) {}
+    public record Asker(
+            SessionId session, int volume, ByteString certificate, SessionRights rights) {}
 
     /** One request on its way. */
     private static final class Work extends ChunkRequest {
@@ -109,7 +117,11 @@ public final class Layouts {
         final CompletableFuture<LayoutReply> reply = new CompletableFuture<>();
 
         Work(Asker asker, List<LayoutWant> wants) {
-            super(asker.session(), asker.volume(), wants.stream().map(Layouts::want).toList());
+            super(
+                    asker.session(),
+                    asker.volume(),
+                    asker.rights(),
+                    wants.stream().map(Layouts::want).toList());
             this.asker = asker;
             this.wants = wants;
         }
@@ -174,9 +186,20 @@ public final class Layouts {
     private Layout search(Asker asker, LayoutWant want, int wants) {
         InodeId inode = new InodeId(want.getInode());
         Errno refused = ChunkSearch.refusal(want, wants, leases.held(asker.session(), inode));
+        if (refused == null && !allows(asker.rights(), inode, SessionPermissions.Use.READ)) {
+            refused = Errno.EACCES;
+        }
         return refused == null
                 ? base(want).addAllFound(log.read(tables -> ChunkSearch.find(tables, want))).build()
                 : refusal(want, refused);
+    }
+
+    private boolean allows(SessionRights rights, InodeId inode, SessionPermissions.Use use) {
+        return !rights.isLimited()
+                || log.read(
+                        tables ->
+                                !(tables.inode(inode) instanceof InodeRow row)
+                                        || SessionPermissions.allows(tables, rights, row, use));
     }
 
     private void goOn(Work work) {
@@ -250,11 +273,61 @@ public final class Layouts {
                                 executor);
     }
 
+    /** Answers when nodes have sealed the chunks that the session may not seal. */
     private void answer(Work work) {
-        List<ChunkAnswer> answers = work.answers();
+        List<CompletableFuture<ChunkAnswer>> answers =
+                work.answers().stream().map(answer -> sealedFor(work, answer)).toList();
+        var _ =
+                CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
+                        .thenRun(
+                                () ->
+                                        answer(
+                                                work,
+                                                answers.stream()
+                                                        .map(CompletableFuture::join)
+                                                        .toList()))
+                        .exceptionally(
+                                failure -> {
+                                    work.reply.completeExceptionally(failure);
+                                    return null;
+                                });
+    }
+
+    /** Completes on the executor. */
+    private CompletableFuture<ChunkAnswer> sealedFor(Work work, ChunkAnswer answer) {
+        ChunkRow row = answer.chunk();
+        if (row == null || row.opened() || work.maySeal(row)) {
+            return CompletableFuture.completedFuture(answer);
+        }
+        return seals.seal(row, answer.hint())
+                .thenComposeAsync(
+                        _ ->
+                                log.submit(
+                                        new ChunkCommand(
+                                                new ChunkChange.Open(row.id(), row.epoch()))),
+                        executor)
+                .handleAsync(
+                        (done, failure) -> {
+                            table.onSealed(row.id(), row.epoch());
+                            if (failure != null) {
+                                limited.say(
+                                        "seal",
+                                        row.id()
+                                                + " is not sealed for a reader: "
+                                                + Futures.cause(failure).getMessage());
+                            }
+                            ChunkRow opened =
+                                    failure == null ? done.result().getFirst().orElse(null) : null;
+                            return new ChunkAnswer(
+                                    opened == null ? Errno.EAGAIN : null, opened, null, null);
+                        },
+                        executor);
+    }
+
+    private void answer(Work work, List<ChunkAnswer> answers) {
         List<Layout> layouts = new ArrayList<>(answers.size());
         for (int i = 0; i < answers.size(); i++) {
-            layouts.add(layout(work.asker, work.wants.get(i), answers.get(i)));
+            layouts.add(layout(work, work.wants.get(i), answers.get(i)));
         }
         work.reply.complete(reply(layouts));
     }
@@ -266,14 +339,14 @@ public final class Layouts {
                 .build();
     }
 
-    private Layout layout(Asker asker, LayoutWant want, ChunkAnswer answer) {
+    private Layout layout(Work work, LayoutWant want, ChunkAnswer answer) {
         if (answer.refusal() != null) {
             return refusal(want, answer.refusal());
         }
         Layout.Builder layout =
                 answer.chunk() == null
                         ? base(want).setAbsent(true)
-                        : describe(asker, want, answer, answer.chunk());
+                        : describe(work, want, answer, answer.chunk());
         InodeRow device =
                 want.getShared()
                         ? log.read(tables -> tables.inode(new InodeId(want.getInode())))
@@ -289,14 +362,14 @@ public final class Layouts {
         return base(want).setErrno(errno.number()).build();
     }
 
-    private Layout.Builder describe(
-            Asker asker, LayoutWant want, ChunkAnswer answer, ChunkRow row) {
+    private Layout.Builder describe(Work work, LayoutWant want, ChunkAnswer answer, ChunkRow row) {
+        Asker asker = work.asker;
         Hint hint = answer.hint();
         boolean writable =
                 row.lastWriter() == (want.getShared() ? ChunkRow.SHARED : asker.session().value());
         int rights =
                 CapabilityRights.READ
-                        | CapabilityRights.SEAL
+                        | (work.maySeal(row) ? CapabilityRights.SEAL : 0)
                         | (writable ? CapabilityRights.WRITE : 0);
         ByteString capability =
                 issuer.describe(
@@ -314,7 +387,8 @@ public final class Layouts {
                         .setCreatedEpoch(row.createdEpoch())
                         .setWrappedKey(ByteString.copyFrom(row.wrappedKey()))
                         .setKeyId(row.keyId())
-                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row))
+                        .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row, rights))
+                        .setReadOnly(!work.maySeal(row))
                         .setWritable(writable)
                         .setCopy(row.origin() != null)
                         .setFrozen(row.isFrozen() || want.getFreeze());
@@ -332,8 +406,15 @@ public final class Layouts {
     }
 
     /** The sealer reports the chunk OPEN. Answers whether the epoch is still current. */
-    public CompletableFuture<Boolean> sealed(SessionId session, ChunkId chunk, long epoch) {
-        if (!table.isSealer(session, chunk, epoch)) {
+    public CompletableFuture<Boolean> sealed(
+            SessionId session, SessionRights rights, ChunkId chunk, long epoch) {
+        boolean maySeal =
+                !rights.isLimited()
+                        || log.read(
+                                tables ->
+                                        tables.chunk(chunk) instanceof ChunkRow row
+                                                && row.lastWriter() == session.value());
+        if (!maySeal || !table.isSealer(session, chunk, epoch)) {
             ChunkRow row = log.read(tables -> tables.chunk(chunk));
             return CompletableFuture.completedFuture(
                     row != null && row.epoch() == epoch && row.opened());
@@ -388,17 +469,27 @@ public final class Layouts {
     }
 
     /** A writer returns leases. Records their hand-overs and trim bounds in one log record. */
-    public void onWritten(SessionId writer, List<ReturnLeaseRequest> returns) {
+    public void onWritten(
+            SessionId writer, SessionRights rights, List<ReturnLeaseRequest> returns) {
         List<WholeChunk> given =
                 returns.stream()
                         .flatMap(one -> one.getHandOversList().stream())
                         .map(RegisterCodec::decode)
                         .toList();
         List<ChunkChange> changes = new ArrayList<>(given.size() + returns.size());
-        given.forEach(whole -> changes.add(new ChunkChange.HandOver(whole, writer.value())));
+        given.forEach(
+                whole ->
+                        changes.add(
+                                new ChunkChange.HandOver(
+                                        whole, writer.value(), !rights.isLimited())));
         for (ReturnLeaseRequest written : returns) {
             // Lower the trim bound only with a hand-over, so an idle holder costs no command.
-            if (written.getTrimmed() && written.getHandOversCount() > 0) {
+            if (written.getTrimmed()
+                    && written.getHandOversCount() > 0
+                    && allows(
+                            rights,
+                            new InodeId(written.getInode()),
+                            SessionPermissions.Use.WRITE)) {
                 changes.add(new ChunkChange.Trimmed(new InodeId(written.getInode())));
             }
         }

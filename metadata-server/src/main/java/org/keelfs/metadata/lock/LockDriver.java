@@ -20,7 +20,9 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
+import org.keelfs.wire.proto.MetadataProto.LockReply;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
+import org.keelfs.wire.proto.MetadataProto.LockStatus;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,6 +68,13 @@ public final class LockDriver implements LockEffects {
         } else {
             rpc.reply(LockCodec.encode(answer, incarnation));
         }
+    }
+
+    /** The session has no right to lock this file. Its program gets ENOLCK. */
+    public void refuse(RpcRequest rpc, LockRequest request) {
+        LockStatus status = request.hasReclaim() ? LockStatus.LOCK_LOST : LockStatus.LOCK_TOO_MANY;
+        rpc.reply(
+                LockReply.newBuilder().setStatus(status).setServerIncarnation(incarnation).build());
     }
 
     private static LockOp decoded(LockRequest request) {

@@ -13,6 +13,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.SessionPermissions.Use;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
@@ -24,6 +25,7 @@ import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.GetInodeRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.LookupRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
@@ -44,6 +46,7 @@ import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
  */
 public record MountService(
         MetadataLog log,
+        SessionGate gate,
         SessionService sessions,
         ReadService reads,
         SubmitService submits,
@@ -162,12 +165,40 @@ public record MountService(
         if (log.read(t -> NamespaceReads.isOfOtherVolume(t, session.volume(), inode))) {
             throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
         }
-        locks.request(rpc, session, request);
+        // A session that has lost its right can still give its locks up.
+        boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
+        if (takes
+                && session.rights().isLimited()
+                && gate.refusalOrEarly(session, inode, Use.READ) != null) {
+            locks.refuse(rpc, request);
+        } else {
+            locks.request(rpc, session, request);
+        }
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
-        var asker = new Layouts.Asker(session.id(), session.volume(), session.subject());
-        CallAnswers.send(rpc, layouts.layout(asker, request).thenCompose(this::delayIfUnleased));
+        var asker =
+                new Layouts.Asker(
+                        session.id(), session.volume(), session.subject(), session.rights());
+        CallAnswers.send(
+                rpc,
+                layouts.layout(asker, request)
+                        .thenApply(reply -> audited(session, request, reply))
+                        .thenCompose(this::delayIfUnleased));
+    }
+
+    private LayoutReply audited(Session session, LayoutRequest request, LayoutReply reply) {
+        for (int i = 0; i < reply.getLayoutsCount(); i++) {
+            LayoutWant want = request.getWants(i);
+            if (reply.getLayouts(i).getErrno() != 0) {
+                gate.onRefused(
+                        session,
+                        new InodeId(want.getInode()),
+                        want.getWrite() || want.getShared() ? Use.WRITE : Use.READ,
+                        Errno.of(reply.getLayouts(i).getErrno()));
+            }
+        }
+        return reply;
     }
 
     /** The lease on a new file comes when its creation is durable. The mount asks again then. */
@@ -181,7 +212,11 @@ public record MountService(
     private void sealed(RpcRequest rpc, Session session, SealedRequest request) {
         CallAnswers.send(
                 rpc,
-                layouts.sealed(session.id(), new ChunkId(request.getChunk()), request.getEpoch())
+                layouts.sealed(
+                                session.id(),
+                                session.rights(),
+                                new ChunkId(request.getChunk()),
+                                request.getEpoch())
                         .thenApply(
                                 accepted ->
                                         SealedReply.newBuilder().setAccepted(accepted).build()));

@@ -3,8 +3,11 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -22,6 +25,8 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.SessionPermissions;
+import org.keelfs.namespace.SessionPermissions.Use;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.XattrRow;
 import org.keelfs.rpc.RpcRequest;
@@ -46,8 +51,9 @@ import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 
 /**
  * Reads the namespace, and grants the leases under which a mount may cache the result. The lease
- * comes first and the read second: so the result is valid while the mount holds the lease. Confined
- * to the service's executor.
+ * comes first and the read second: so the result is valid while the mount holds the lease. Modes
+ * may change during the wait for a lease, so they are checked before and after it. Confined to the
+ * service's executor.
  */
 public final class ReadService {
     /** A call for many leases waits this long for busy files. */
@@ -56,17 +62,23 @@ public final class ReadService {
     private final MetadataLog log;
     private final LeaseDriver leases;
     private final Neighbours neighbours;
+    private final SessionGate gate;
 
-    public ReadService(MetadataLog log, LeaseDriver leases, Neighbours neighbours) {
+    public ReadService(
+            MetadataLog log, LeaseDriver leases, Neighbours neighbours, SessionGate gate) {
+        this.gate = gate;
         this.neighbours = neighbours;
         this.log = log;
         this.leases = leases;
     }
 
     /** An inode with everything that a holder of READ may cache. */
-    private record Shown(InodeRow row, List<XattrRow> xattrs) {
-        static Shown of(Tables tables, InodeRow row) {
-            return new Shown(row, NamespaceReads.xattrs(tables, row));
+    private record Shown(InodeRow row, List<XattrRow> xattrs, boolean writable) {
+        static Shown of(Tables tables, Session session, InodeRow row) {
+            return new Shown(
+                    row,
+                    SessionPermissions.xattrs(tables, session.rights(), row),
+                    SessionPermissions.allows(tables, session.rights(), row, Use.WRITE));
         }
     }
 
@@ -123,8 +135,9 @@ public final class ReadService {
     void lookup(RpcRequest rpc, Session session, LookupRequest request) {
         leases.requireRoom();
         InodeId parent = new InodeId(request.getParent());
-        if (!exists(session, parent)) {
-            replyUnleased(rpc, LookupReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+        Errno refused = gate.refusal(session, parent, Use.SEARCH);
+        if (refused != null) {
+            replyUnleased(rpc, LookupReply.newBuilder().setErrno(refused.number()).build());
             return;
         }
         leases.request(
@@ -177,7 +190,7 @@ public final class ReadService {
                     parent,
                     LookupReply.newBuilder()
                             .setErrno(e.errno().number())
-                            .setParentLease(Wire.encode(parent))
+                            .setParentLease(parentGrant(session, parent))
                             .build());
             return null;
         }
@@ -189,8 +202,10 @@ public final class ReadService {
     }
 
     private static Shown find(Tables tables, Session session, LookupRequest request) {
+        var _ = directory(tables, session, new InodeId(request.getParent()), Use.SEARCH);
         return Shown.of(
                 tables,
+                session,
                 NamespaceReads.lookup(
                         tables,
                         session.volume(),
@@ -199,15 +214,34 @@ public final class ReadService {
                         AttributesCodec.decode(request.getCaller())));
     }
 
+    private static InodeRow directory(Tables tables, Session session, InodeId id, Use use) {
+        InodeRow row = NamespaceReads.directory(tables, session.volume(), id);
+        FsException.require(
+                SessionPermissions.allows(tables, session.rights(), row, use),
+                Errno.EACCES,
+                "the mode has changed");
+        return row;
+    }
+
+    private LeaseGrant parentGrant(Session session, LeaseState lease) {
+        boolean writable =
+                lease.mode() != LeaseMode.WRITE
+                        || !session.rights().isLimited()
+                        || !gate.allowed(session, List.of(lease.inode()), Use.WRITE).isEmpty();
+        return Wire.encode(lease, 0, writable);
+    }
+
     private LookupReply lookupReply(
             Session session, LookupRequest request, Shown found, LeaseState lease) {
         EntryRow entry = entry(request);
         return LookupReply.newBuilder()
                 .setPosition(entry == null ? 0 : entry.position())
                 .setInode(AttributesCodec.encode(found.row().attributes()))
-                .setLease(grant(lease, found.row()))
+                .setLease(grant(lease, found))
                 .setParentLease(
-                        Wire.encode(leases.held(session.id(), new InodeId(request.getParent()))))
+                        parentGrant(
+                                session,
+                                leases.held(session.id(), new InodeId(request.getParent()))))
                 .addAllXattrs(Wire.encode(found.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(found.row().target()))
@@ -219,8 +253,9 @@ public final class ReadService {
     void getInode(RpcRequest rpc, Session session, GetInodeRequest request) {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
-        if (!exists(session, id)) {
-            replyUnleased(rpc, GetInodeReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+        Errno refused = gate.refusal(session, id, Use.STAT);
+        if (refused != null) {
+            replyUnleased(rpc, GetInodeReply.newBuilder().setErrno(refused.number()).build());
             return;
         }
         leases.request(
@@ -236,7 +271,7 @@ public final class ReadService {
         }
         return GetInodeReply.newBuilder()
                 .setInode(AttributesCodec.encode(shown.row().attributes()))
-                .setLease(grant(lease, shown.row()))
+                .setLease(grant(lease, shown))
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
                 .setSymlinkTarget(ByteString.copyFrom(shown.row().target()))
@@ -252,7 +287,7 @@ public final class ReadService {
                 log.read(
                         tables -> {
                             InodeRow row = tables.inode(lease.inode());
-                            return row == null ? null : Shown.of(tables, row);
+                            return row == null ? null : Shown.of(tables, session, row);
                         });
         if (shown == null) {
             dropIfGone(session, lease);
@@ -263,19 +298,22 @@ public final class ReadService {
     void acquire(RpcRequest rpc, Session session, AcquireLeaseRequest request) {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
-        if (!exists(session, id)) {
-            replyUnleased(rpc, staleLease());
+        LeaseMode mode = Wire.decode(request.getMode());
+        Errno refused = gate.refusal(session, id, mode == LeaseMode.WRITE ? Use.WRITE : Use.STAT);
+        if (refused != null) {
+            replyUnleased(rpc, refusedLease(refused));
             return;
         }
-        LeaseMode mode = Wire.decode(request.getMode());
         if (mode == LeaseMode.NONE) {
             LeaseState held = leases.held(session.id(), id);
-            reply(rpc, held, acquireReply(session, held));
+            reply(rpc, held, acquireReply(session, held, mode));
         } else {
             leases.request(
                     session.id(),
                     List.of(mode == LeaseMode.WRITE ? LeaseNeed.write(id) : LeaseNeed.read(id)),
-                    waiter(rpc, states -> rpc.reply(acquireReply(session, states.getFirst()))));
+                    waiter(
+                            rpc,
+                            states -> rpc.reply(acquireReply(session, states.getFirst(), mode))));
         }
     }
 
@@ -283,11 +321,11 @@ public final class ReadService {
     void acquireMany(RpcRequest rpc, Session session, AcquireLeasesRequest request) {
         leases.requireRoom();
         List<InodeId> inodes =
-                request.getInodesList().stream()
-                        .distinct()
-                        .map(InodeId::new)
-                        .filter(id -> exists(session, id))
-                        .toList();
+                List.copyOf(
+                        gate.allowed(
+                                session,
+                                request.getInodesList().stream().map(InodeId::new).toList(),
+                                Use.WRITE));
         List<LeaseNeed> needs = inodes.stream().map(LeaseNeed::write).toList();
         leases.request(
                 session.id(),
@@ -300,7 +338,10 @@ public final class ReadService {
         int bytes = 0;
         for (InodeId id : inodes) {
             LeaseState lease = leases.tryGrant(session.id(), id, LeaseMode.WRITE);
-            AcquireLeaseReply grant = lease == null ? staleLease() : acquireReply(session, lease);
+            AcquireLeaseReply grant =
+                    lease == null
+                            ? refusedLease(Errno.ESTALE)
+                            : acquireReply(session, lease, LeaseMode.WRITE);
             if (grant.getErrno() == 0) {
                 reply.addGrants(grant);
                 bytes += grant.getSerializedSize();
@@ -312,17 +353,17 @@ public final class ReadService {
         return reply.build();
     }
 
-    private static AcquireLeaseReply staleLease() {
-        return AcquireLeaseReply.newBuilder().setErrno(Errno.ESTALE.number()).build();
+    private static AcquireLeaseReply refusedLease(Errno errno) {
+        return AcquireLeaseReply.newBuilder().setErrno(errno.number()).build();
     }
 
-    private AcquireLeaseReply acquireReply(Session session, LeaseState lease) {
+    private AcquireLeaseReply acquireReply(Session session, LeaseState lease, LeaseMode asked) {
         Shown shown = readUnderLease(session, lease);
-        if (shown == null) {
-            return staleLease();
+        if (shown == null || (asked == LeaseMode.WRITE && !shown.writable())) {
+            return refusedLease(shown == null ? Errno.ESTALE : Errno.EACCES);
         }
         return AcquireLeaseReply.newBuilder()
-                .setLease(grant(lease, shown.row()))
+                .setLease(grant(lease, shown))
                 .setInode(AttributesCodec.encode(shown.row().attributes()))
                 .addAllXattrs(Wire.encode(shown.xattrs()))
                 .setXattrsComplete(true)
@@ -330,8 +371,8 @@ public final class ReadService {
                 .build();
     }
 
-    private LeaseGrant grant(LeaseState lease, InodeRow row) {
-        return Wire.encode(lease, row.trimBound()).toBuilder()
+    private LeaseGrant grant(LeaseState lease, Shown shown) {
+        return Wire.encode(lease, shown.row().trimBound(), shown.writable()).toBuilder()
                 .setContended(leases.isContended(lease.inode()))
                 .setCertainSince(leases.certainSince())
                 .build();
@@ -342,12 +383,13 @@ public final class ReadService {
     /** Grants the leases that the session held before the restart. */
     void reclaim(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
         leases.requireRoom();
-        Predicate<InodeId> isOwn = ownInodes(session);
+        Predicate<ReclaimedLease> isOwn =
+                session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
         var reply = ReclaimLeasesReply.newBuilder();
         for (ReclaimedLease held : request.getLeasesList()) {
             var id = new InodeId(held.getInode());
             LeaseMode mode = held.getWrite() ? LeaseMode.WRITE : LeaseMode.READ;
-            LeaseState lease = isOwn.test(id) ? leases.reclaim(session.id(), id, mode) : null;
+            LeaseState lease = isOwn.test(held) ? leases.reclaim(session.id(), id, mode) : null;
             reply.addGenerations(lease == null ? 0 : lease.generation());
         }
         rpc.reply(reply.build());
@@ -357,12 +399,31 @@ public final class ReadService {
      * A session must get no lease in another volume. In a cluster with one volume all numbers that
      * were drawn belong to this volume, so no inode is read while all mounts wait.
      */
-    private Predicate<InodeId> ownInodes(Session session) {
+    private Predicate<ReclaimedLease> ownInodes(Session session) {
         if (log.read(tables -> tables.volumes().size()) > 1) {
-            return id -> exists(session, id);
+            return held -> exists(session, new InodeId(held.getInode()));
         }
         long last = log.read(tables -> tables.counter(Counter.INODE));
-        return id -> Long.compareUnsigned(id.value(), last) <= 0;
+        return held -> Long.compareUnsigned(held.getInode(), last) <= 0;
+    }
+
+    /**
+     * The server cannot know what a session held before. So the session gets what it could get
+     * anew.
+     */
+    private Predicate<ReclaimedLease> allowedLeases(Session session, ReclaimLeasesRequest request) {
+        Map<Boolean, List<InodeId>> asked =
+                request.getLeasesList().stream()
+                        .collect(
+                                Collectors.partitioningBy(
+                                        ReclaimedLease::getWrite,
+                                        Collectors.mapping(
+                                                held -> new InodeId(held.getInode()),
+                                                Collectors.toList())));
+        Set<InodeId> read = gate.allowed(session, asked.getOrDefault(false, List.of()), Use.STAT);
+        Set<InodeId> written =
+                gate.allowed(session, asked.getOrDefault(true, List.of()), Use.WRITE);
+        return held -> (held.getWrite() ? written : read).contains(new InodeId(held.getInode()));
     }
 
     // ---- READ_DIRECTORY ----
@@ -370,9 +431,9 @@ public final class ReadService {
     void readDirectory(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
         leases.requireRoom();
         InodeId id = new InodeId(request.getInode());
-        if (!exists(session, id)) {
-            replyUnleased(
-                    rpc, ReadDirectoryReply.newBuilder().setErrno(Errno.ESTALE.number()).build());
+        Errno refused = gate.refusal(session, id, Use.READ);
+        if (refused != null) {
+            replyUnleased(rpc, ReadDirectoryReply.newBuilder().setErrno(refused.number()).build());
             return;
         }
         leases.request(
@@ -393,18 +454,7 @@ public final class ReadService {
     /** Waits for the leases of all entries. One by one they would cost a round trip each. */
     private void pageWithLeases(RpcRequest rpc, Session session, ReadDirectoryRequest request) {
         InodeId directory = new InodeId(request.getInode());
-        List<LeaseNeed> needs =
-                log
-                        .read(
-                                tables ->
-                                        tables.entriesAfter(
-                                                directory,
-                                                request.getAfterPosition(),
-                                                count(request)))
-                        .stream()
-                        .map(entry -> need(request, entry))
-                        .distinct()
-                        .toList();
+        List<LeaseNeed> needs = log.read(tables -> needs(tables, session, request));
         Runnable answer =
                 () -> {
                     LeaseState held = leases.held(session.id(), directory);
@@ -413,8 +463,31 @@ public final class ReadService {
         leases.request(session.id(), needs, new BatchWaiter(rpc, session, answer));
     }
 
-    private static LeaseNeed need(ReadDirectoryRequest request, EntryRow entry) {
-        boolean write = request.getWrite() && entry.type() != FileType.DIRECTORY;
+    private static List<LeaseNeed> needs(
+            Tables tables, Session session, ReadDirectoryRequest request) {
+        InodeId directory = new InodeId(request.getInode());
+        if (!allows(tables, session, directory, Use.SEARCH)
+                || !allows(tables, session, directory, Use.READ)) {
+            return List.of();
+        }
+        return tables.entriesAfter(directory, request.getAfterPosition(), count(request)).stream()
+                .map(entry -> need(tables, session, request, entry))
+                .distinct()
+                .toList();
+    }
+
+    private static boolean allows(Tables tables, Session session, InodeId id, Use use) {
+        return !session.rights().isLimited()
+                || (tables.inode(id) instanceof InodeRow row
+                        && SessionPermissions.allows(tables, session.rights(), row, use));
+    }
+
+    private static LeaseNeed need(
+            Tables tables, Session session, ReadDirectoryRequest request, EntryRow entry) {
+        boolean write =
+                request.getWrite()
+                        && entry.type() != FileType.DIRECTORY
+                        && allows(tables, session, entry.inode(), Use.WRITE);
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());
     }
 
@@ -480,21 +553,29 @@ public final class ReadService {
         try {
             return log.read(
                     tables -> {
-                        InodeRow row =
-                                NamespaceReads.directory(tables, session.volume(), lease.inode());
+                        InodeRow row = directory(tables, session, lease.inode(), Use.READ);
+                        boolean shows = attributes && allows(tables, session, row.id(), Use.SEARCH);
                         List<EntryRow> entries =
                                 tables.entriesAfter(
                                         lease.inode(), request.getAfterPosition(), count);
                         var reply =
                                 ReadDirectoryReply.newBuilder()
-                                        .setLease(grant(lease, row))
+                                        .setLease(
+                                                grant(
+                                                        lease,
+                                                        new Shown(
+                                                                row,
+                                                                List.of(),
+                                                                allows(
+                                                                        tables, session, row.id(),
+                                                                        Use.WRITE))))
                                         .setParent(row.parent().value())
                                         .setNextPosition(row.nextPosition());
                         int bytes = 0;
                         int taken = 0;
                         for (EntryRow entry : entries) {
                             neighbours.onShown(lease.inode(), entry);
-                            DirectoryEntry shown = entry(tables, session, entry, attributes);
+                            DirectoryEntry shown = entry(tables, session, entry, shows);
                             reply.addEntries(shown);
                             taken++;
                             bytes += shown.getSerializedSize();
@@ -522,9 +603,10 @@ public final class ReadService {
         LeaseState lease =
                 row == null ? null : leases.tryGrant(session.id(), entry.inode(), LeaseMode.READ);
         if (row != null && lease != null) {
+            Shown inode = Shown.of(tables, session, row);
             shown.setAttributes(AttributesCodec.encode(row.attributes()))
-                    .setLease(grant(lease, row))
-                    .addAllXattrs(Wire.encode(NamespaceReads.xattrs(tables, row)))
+                    .setLease(grant(lease, inode))
+                    .addAllXattrs(Wire.encode(inode.xattrs()))
                     .setXattrsComplete(true)
                     .setSymlinkTarget(ByteString.copyFrom(row.target()));
         }

@@ -373,7 +373,9 @@ public final class SessionService {
 
     private void recordWritten(Session session, List<ReturnLeaseRequest> returns) {
         layouts.onWritten(
-                session.id(), returns.stream().filter(one -> isWriter(session, one)).toList());
+                session.id(),
+                session.rights(),
+                returns.stream().filter(one -> isWriter(session, one)).toList());
     }
 
     private boolean isWriter(Session session, ReturnLeaseRequest request) {

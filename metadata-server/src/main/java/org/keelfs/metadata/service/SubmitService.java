@@ -62,6 +62,7 @@ public final class SubmitService {
     private final Executor executor;
     private final Clock clock;
     private final LeaseDriver leases;
+    private final SessionGate gate;
     private final Fences fences;
     private final Fencer fencer;
     private final SessionEnds ends;
@@ -72,6 +73,7 @@ public final class SubmitService {
 
     public SubmitService(
             ServiceContext context,
+            SessionGate gate,
             LeaseDriver leases,
             Epochs epochs,
             Fencer fencer,
@@ -82,6 +84,7 @@ public final class SubmitService {
         this.executor = context.executor();
         this.clock = context.clock();
         this.leases = leases;
+        this.gate = gate;
         this.fences = new Fences(epochs);
         this.fencer = fencer;
         this.ends = ends;
@@ -152,7 +155,12 @@ public final class SubmitService {
         }
         Batch batch = new Batch(key, session, request, rpc);
         running.put(key, batch);
-        guarded(batch, () -> clear(batch));
+        guarded(
+                batch,
+                () -> {
+                    gate.screen(session, batch.commands);
+                    clear(batch);
+                });
     }
 
     /**
@@ -225,7 +233,9 @@ public final class SubmitService {
         long lastAnswered = session == null ? 0 : session.answeredSequence();
         long sequence = batch.key.firstSequence();
         for (IssuedCommand issued : batch.commands) {
-            if (sequence > lastAnswered || tables.reply(batch.session.id(), sequence) == null) {
+            if (issued.refusal() == null
+                    && (sequence > lastAnswered
+                            || tables.reply(batch.session.id(), sequence) == null)) {
                 NamespaceCommand<?> command = issued.command();
                 command.forEachTouched(
                         tables,
@@ -282,7 +292,8 @@ public final class SubmitService {
         for (int i = 0; i < batch.commands.size(); i++) {
             Command command = batch.request.getCommands(i);
             var set = command.getSetAttributes();
-            if (command.hasClone() || (set.hasSize() && !set.getDecided())) {
+            boolean drops = command.hasClone() || (set.hasSize() && !set.getDecided());
+            if (drops && batch.commands.get(i).refusal() == null) {
                 batch.commands.get(i).command().forEachTouched(tables, losing::add);
             }
         }

@@ -33,18 +33,25 @@ final class Wire {
         };
     }
 
-    /** Encodes a grant. Only WRITE has a trim bound. */
-    static LeaseGrant encode(LeaseState state, long trimBound) {
+    /**
+     * Encodes a grant. Only WRITE has a trim bound.
+     *
+     * @param writable false: the session lost the right to write while it waited for WRITE. Its
+     *     mount then learns only READ
+     */
+    static LeaseGrant encode(LeaseState state, long trimBound, boolean writable) {
+        LeaseMode mode =
+                state.mode() == LeaseMode.WRITE && !writable ? LeaseMode.READ : state.mode();
         return LeaseGrant.newBuilder()
                 .setInode(state.inode().value())
-                .setMode(encode(state.mode()))
+                .setMode(encode(mode))
                 .setGeneration(state.generation())
-                .setTrimBound(state.mode() == LeaseMode.WRITE ? trimBound : 0)
+                .setTrimBound(mode == LeaseMode.WRITE ? trimBound : 0)
                 .build();
     }
 
     static LeaseGrant encode(LeaseState state) {
-        return encode(state, 0);
+        return encode(state, 0, true);
     }
 
     static List<Xattr> encode(List<XattrRow> xattrs) {

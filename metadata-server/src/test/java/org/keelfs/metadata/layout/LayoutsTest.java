@@ -35,6 +35,7 @@ import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeRows;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.store.StoreBudget;
@@ -46,6 +47,7 @@ import org.keelfs.model.Name;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.InodePool;
@@ -234,6 +236,12 @@ class LayoutsTest {
                         new ServiceContext(log, Runnable::run, clock),
                         epochs,
                         nodes,
+                        new NodeLinks(
+                                _ -> {
+                                    throw new AssertionError("root seals itself");
+                                },
+                                nodes,
+                                ByteString.EMPTY),
                         table,
                         leases,
                         issuer);
@@ -259,7 +267,11 @@ class LayoutsTest {
         var replies = new ArrayList<LayoutReply>();
         var _ =
                 layouts.layout(
-                                new Layouts.Asker(session, 1, ByteString.copyFrom(new byte[32])),
+                                new Layouts.Asker(
+                                        session,
+                                        1,
+                                        ByteString.copyFrom(new byte[32]),
+                                        SessionRights.ROOT),
                                 request.build())
                         .thenAccept(replies::add);
         return replies;

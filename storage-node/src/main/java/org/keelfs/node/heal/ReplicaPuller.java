@@ -96,6 +96,7 @@ public final class ReplicaPuller implements AutoCloseable {
     private final ChunkIndex index;
     private final Scrubber scrubber;
     private final Executor executor;
+    private final Executor sealing;
     private final Function<Replica, RpcClient> connect;
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
@@ -104,6 +105,7 @@ public final class ReplicaPuller implements AutoCloseable {
 
     /**
      * @param executor runs orders, which take seconds
+     * @param sealing runs the seals for readers, which must not wait behind a copy
      * @param connect makes a client for the node of a replica
      * @param onFatal called for bugs: the process has to halt
      */
@@ -112,12 +114,14 @@ public final class ReplicaPuller implements AutoCloseable {
             ChunkIndex index,
             Scrubber scrubber,
             Executor executor,
+            Executor sealing,
             Function<Replica, RpcClient> connect,
             Consumer<Throwable> onFatal) {
         this.store = store;
         this.index = index;
         this.scrubber = scrubber;
         this.executor = executor;
+        this.sealing = sealing;
         this.connect = connect;
         this.onFatal = onFatal;
         this.register = new ReplicaRegister<>(index);
@@ -127,7 +131,8 @@ public final class ReplicaPuller implements AutoCloseable {
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
         try {
-            executor.execute(() -> request.reply(run(order, request::tellProgress)));
+            (order.getOnlySeal() ? sealing : executor)
+                    .execute(() -> request.reply(run(order, request::tellProgress)));
         } catch (RejectedExecutionException e) {
             request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
         }
@@ -154,8 +159,10 @@ public final class ReplicaPuller implements AutoCloseable {
             } else if (!order.getRepairSectors()) {
                 copy.run();
             }
-            // A source may have lost sectors that another replica has.
-            copy.repairSectors(reply);
+            if (!order.getOnlySeal()) {
+                // A source may have lost sectors that another replica has.
+                copy.repairSectors(reply);
+            }
         } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
             LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));

@@ -265,10 +265,11 @@ public final class SectorService {
                     case RegisterRequest.Write write ->
                             (capability.getRights() & CapabilityRights.WRITE) == 0
                                             && onlyRepairs(write)
-                                    ? CapabilityRights.READ
+                                    ? CapabilityRights.SEAL
                                     : CapabilityRights.WRITE;
+                    case RegisterRequest.Stamps _ ->
+                            CapabilityRights.READ | CapabilityRights.SEAL | CapabilityRights.HEAL;
                     case RegisterRequest.Promise _,
-                            RegisterRequest.Stamps _,
                             RegisterRequest.Fetch _,
                             RegisterRequest.Stage _,
                             RegisterRequest.Install _ ->
@@ -276,7 +277,8 @@ public final class SectorService {
                 };
         return isPlausible(request)
                 && capability.getChunk() == request.chunk().value()
-                && request.epoch() <= capability.getEpoch()
+                && Long.compareUnsigned(request.epoch(), capability.getEpoch()) <= 0
+                && (request.epoch() != 0 || (capability.getRights() & CapabilityRights.HEAL) != 0)
                 && (capability.getRights() & any) != 0;
     }
 
@@ -291,7 +293,7 @@ public final class SectorService {
     }
 
     /**
-     * Whether a WRITE only repairs bytes of values that this replica has already. A reader may
+     * Whether a WRITE only repairs bytes of values that this replica has already. A sealer may
      * repair a damaged sector this way, but cannot change any version.
      */
     private boolean onlyRepairs(RegisterRequest.Write write) {

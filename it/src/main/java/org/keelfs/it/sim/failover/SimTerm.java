@@ -18,6 +18,7 @@ import org.keelfs.lease.LeaseTable;
 import org.keelfs.lease.LeaseTableConfig;
 import org.keelfs.lock.LockTable;
 import org.keelfs.lock.LockTableConfig;
+import org.keelfs.metadata.audit.AuditSink;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.gc.Fencer;
@@ -42,6 +43,7 @@ import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
+import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
@@ -132,13 +134,15 @@ final class SimTerm implements RpcHandler {
         var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
-        var layouts = new Layouts(context, epochs, nodes, table, leases, issuer);
         var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
+        var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
         var healer = new Healer(log, executor, clock, nodes, links, layouts, issuer, NEVER_MS);
         var garbage =
                 new Garbage(log, executor, nodes, epochs, fencer, healer::needs, healer::lost);
-        var submits = new SubmitService(context, leases, epochs, fencer, ends, DISK, incarnation);
+        var gate = new SessionGate(log, leases, AuditSink.NONE);
+        var submits =
+                new SubmitService(context, gate, leases, epochs, fencer, ends, DISK, incarnation);
         recoverSessions(log, sessions, leases);
         Runnable endSessions =
                 () -> List.copyOf(sessions.all()).forEach(s -> leases.evictNow(s.id(), "restored"));
@@ -148,9 +152,9 @@ final class SimTerm implements RpcHandler {
         var terms = new SessionService.Terms(server.leaseTermMs, renewMs(), incarnation);
         var sessionService =
                 new SessionService(context, sessions, terms, ends, leases, layouts, DISK);
-        var reads = new ReadService(log, leases, neighbours);
+        var reads = new ReadService(log, leases, neighbours, gate);
         var routes = new RpcRoutes();
-        new MountService(log, sessionService, reads, submits, layouts, locks, (_, _) -> {})
+        new MountService(log, gate, sessionService, reads, submits, layouts, locks, (_, _) -> {})
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);

@@ -1,0 +1,125 @@
+package org.keelfs.metadata.service;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.metadata.audit.AuditSink;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.CommandGate;
+import org.keelfs.namespace.EarlyChunks;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.Reach;
+import org.keelfs.namespace.SessionPermissions;
+import org.keelfs.namespace.SessionPermissions.Use;
+import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.Tables;
+
+/**
+ * Checks the calls of sessions against their rights (DESIGN, "Rights"), and tells the audit log of
+ * refusals. Confined to the service's executor.
+ */
+public final class SessionGate {
+    private final MetadataLog log;
+    private final LeaseDriver leases;
+    private final AuditSink audit;
+
+    public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit) {
+        this.log = log;
+        this.leases = leases;
+        this.audit = audit;
+    }
+
+    private Reach reach(Tables tables, Session session) {
+        return new Reach(
+                tables,
+                session.id(),
+                session.rights(),
+                id -> leases.held(session.id(), id).mode() != LeaseMode.NONE);
+    }
+
+    /** Why the session may not use this inode, or null. ESTALE: the volume has no such inode. */
+    @Nullable Errno refusal(Session session, InodeId id, Use use) {
+        Errno errno = log.read(tables -> refusal(tables, session, reach(tables, session), id, use));
+        if (errno != null) {
+            onRefused(session, id, use, errno);
+        }
+        return errno;
+    }
+
+    /**
+     * The same for a call that may name a file whose creation is still in the queue of its mount.
+     */
+    @Nullable Errno refusalOrEarly(Session session, InodeId id, Use use) {
+        Errno errno = refusal(session, id, use);
+        boolean early =
+                errno == Errno.ESTALE
+                        && session.rights().role() != VolumeRole.READER
+                        && log.read(tables -> EarlyChunks.areAllowed(tables, session.id(), id));
+        return early ? null : errno;
+    }
+
+    /**
+     * The inodes that the session may use. A mount asks for many at once on a guess, so the others
+     * are no refusals.
+     */
+    Set<InodeId> allowed(Session session, List<InodeId> inodes, Use use) {
+        return log.read(
+                tables -> {
+                    Reach reach = reach(tables, session);
+                    var allowed = new LinkedHashSet<>(inodes);
+                    allowed.removeIf(id -> refusal(tables, session, reach, id, use) != null);
+                    return allowed;
+                });
+    }
+
+    private static @Nullable Errno refusal(
+            Tables tables, Session session, Reach reach, InodeId id, Use use) {
+        InodeRow row = tables.inode(id);
+        if (row == null || row.volume() != session.volume()) {
+            return Errno.ESTALE;
+        }
+        if (!reach.includes(row)) {
+            return Errno.EACCES;
+        }
+        return SessionPermissions.allows(tables, session.rights(), row, use)
+                ? null
+                : SessionPermissions.refusal(session.rights(), use);
+    }
+
+    /** Records a refusal if a missing right is its cause. */
+    void onRefused(Session session, InodeId id, Use use, Errno errno) {
+        if (errno == Errno.EACCES || errno == Errno.EROFS) {
+            audit.onRefused(session, use.name().toLowerCase(Locale.ROOT), id, errno);
+        }
+    }
+
+    /** Marks the commands of a batch that are refused whatever comes before them. */
+    void screen(Session session, List<IssuedCommand> commands) {
+        if (session.rights().isLimited()) {
+            var _ =
+                    log.read(
+                            tables -> {
+                                SessionRow row = tables.session(session.id());
+                                Reach reach = reach(tables, session);
+                                commands.replaceAll(
+                                        issued ->
+                                                issued.withRefusal(
+                                                        row == null
+                                                                ? Errno.ESTALE
+                                                                : CommandGate.refusal(
+                                                                        tables, row, reach,
+                                                                        issued)));
+                                return commands;
+                            });
+        }
+    }
+}
