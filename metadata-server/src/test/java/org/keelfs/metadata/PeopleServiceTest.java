@@ -272,6 +272,9 @@ final class PeopleServiceTest {
                 send(setting("alice", password, password).mergeLogin(stale))
                         .getRefused()
                         .contains("meanwhile"));
+        assertTrue(
+                send(setting("alice", secret(), password)).getRefused().startsWith("wrong"),
+                "one request is one guess");
         assertEquals(first.getNewWallet(), send(login("alice", password)).getWallet());
     }
 

@@ -304,38 +304,55 @@ final class DashboardTest {
     }
 
     private void submit(String form, String... fieldsAndValues) {
-for (int i = 0; i < fieldsAndValues.length; i += 2) { browser.element("#%s [name=%s]".formatted(form, fieldsAndValues[i])).sendKeys(fieldsAndValues[i + 1]); }
-browser.element("#" + form + " button").click(); }
+        for (int i = 0; i < fieldsAndValues.length; i += 2) {
+            browser.element("#%s [name=%s]".formatted(form, fieldsAndValues[i]))
+                    .sendKeys(fieldsAndValues[i + 1]);
+        }
+        browser.element("#" + form + " button").click();
+    }
 
-@Test void usersGroupsAndRolesAreManagedWithoutAPassword() {
-browser.element("nav a[href='people.html']").click();
-try {
-browser.await("#hosts", "client");
-submit("user-add", "name", "alice");
-browser.await("#outcome", "alice:keelfs-");
-String token = browser.text("#outcome").strip().replaceAll(".* ", "");
-submit("group-add", "name", "<b>");
-browser.await("#outcome", "a name has");
-browser.element("#group-add input").clear();
-submit("group-add", "name", "staff");
-browser.await("#outcome", "group add staff");
-submit("group-join", "name", "alice", "group", "staff");
-browser.await("#outcome", "group join staff alice");
-submit("role-grant", "name", "staff", "role", "writer");
-browser.await("#roles", "writer");
-String script = "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami";
-String self = cluster.shell(script.formatted(directory.resolve("alice"), System.getProperty("keelfs.root"), token), SHELL).orThrow();
-assertTrue(self.contains("volume main: writer"), self);
-browser.element("[data-order='user-disable alice']").click();
-browser.await("#question", "Disable alice?");
-browser.element("#confirm .main").click();
-browser.await("#users", "disabled");
-assertEquals(0L, browser.script("return document.querySelectorAll('[type=password]').length"));
-} finally {
-browser.open(link());
-browser.await("#nodes", "node" + NODES); } }
+    @Test
+    void usersGroupsAndRolesAreManagedWithoutAPassword() {
+        browser.element("nav a[href='people.html']").click();
+        try {
+            browser.await("#hosts", "client");
+            submit("user-add", "name", "alice");
+            browser.await("#outcome", "alice:keelfs-");
+            String token = browser.text("#outcome").strip().replaceAll(".* ", "");
+            submit("group-add", "name", "<b>");
+            browser.await("#outcome", "a name has");
+            browser.element("#group-add input").clear();
+            submit("group-add", "name", "staff");
+            browser.await("#outcome", "group add staff");
+            submit("group-join", "name", "alice", "group", "staff");
+            browser.await("#outcome", "group join staff alice");
+            submit("role-grant", "name", "staff", "role", "writer");
+            browser.await("#roles", "writer");
+            String script =
+                    "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami";
+            String self =
+                    cluster.shell(
+                                    script.formatted(
+                                            directory.resolve("alice"),
+                                            System.getProperty("keelfs.root"),
+                                            token),
+                                    SHELL)
+                            .orThrow();
+            assertTrue(self.contains("volume main: writer"), self);
+            browser.element("[data-order='user-disable alice']").click();
+            browser.await("#question", "Disable alice?");
+            browser.element("#confirm .main").click();
+            browser.await("#users", "disabled");
+            assertEquals(
+                    0L,
+                    browser.script("return document.querySelectorAll('[type=password]').length"));
+        } finally {
+            browser.open(link());
+            browser.await("#nodes", "node" + NODES);
+        }
+    }
 
-@Test
+    @Test
     void aLinkWorksOnce() throws IOException {
         String link = link();
         try (var other = new Browser(directory.resolve("other"))) {

@@ -87,8 +87,12 @@ public final class LoginService {
                             .formatted(Math.ceilDiv(waitMs, 1_000)));
         }
         byte[] stored = row == null ? new byte[PROOF_BYTES] : row.proofHash();
+        // Any other request with two proofs would be two guesses.
+        boolean repeated =
+                row != null && login.getNewWallet().equals(ByteString.copyFrom(row.wallet()));
         boolean right =
-                isProofOf(request.getProof(), stored) || isProofOf(login.getNewProof(), stored);
+                isProofOf(request.getProof(), stored)
+                        || (repeated && isProofOf(login.getNewProof(), stored));
         if (row == null || !right || (row.tokenUntilMs() != 0 && row.tokenUntilMs() <= nowMs())) {
             throw new FsException(
                     Errno.EACCES, "wrong name or password, or a token that is used or too old");
