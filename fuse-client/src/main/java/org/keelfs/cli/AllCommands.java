@@ -1,5 +1,6 @@
 package org.keelfs.cli;
 
+import org.keelfs.cli.mount.AccessCommand;
 import org.keelfs.cli.admin.DashboardCommand;
 import org.keelfs.cli.admin.DebugCommand;
 import org.keelfs.cli.admin.FsckCommand;
@@ -47,7 +48,7 @@ import picocli.CommandLine.Command;
             UserCommand.class,
             GroupCommand.class,
             RoleCommand.class,
-            HostCommand.class,
+            HostCommand.class, AccessCommand.class,
             LogInCommand.class,
             LogOutCommand.class,
             WhoAmICommand.class,

@@ -79,7 +79,7 @@ final class VolumeFiles {
         return listed;
     }
 
-    private List<Name> names(InodeId directory) {
+    List<Name> names(InodeId directory) {
         Opened opened = files.openDirectory(call, directory, O_RDONLY);
         try {
             var names = new ArrayList<Name>();
@@ -261,7 +261,7 @@ final class VolumeFiles {
         return at;
     }
 
-    private @Nullable Attributes lookup(InodeId parent, Name name) {
+    @Nullable Attributes lookup(InodeId parent, Name name) {
         try {
             Entry entry = files.lookup(call, parent, name);
             return entry.attributes();

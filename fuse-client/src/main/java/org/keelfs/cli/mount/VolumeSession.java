@@ -1,5 +1,7 @@
 package org.keelfs.cli.mount;
 
+import org.keelfs.wire.proto.PeopleProto.NamedId;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -26,6 +28,7 @@ final class VolumeSession implements AutoCloseable {
     private final ClientStack stack;
     private final VolumeFiles files;
     private final BlockDevices devices;
+private final TreeAccess access;
 
     /** Options of commands that work on the files of a volume. */
     static final class Options {
@@ -86,9 +89,14 @@ final class VolumeSession implements AutoCloseable {
         var call = new Call(caller(), pid, UMASK, true);
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
+this.access = new TreeAccess(stack.fileSystem(), files, call);
     }
 
-    BlockDevices devices() {
+    TreeAccess access() { return access; }
+
+List<NamedId> resolve(ResolveNamesRequest.Builder request) { return stack.resolve(request.build()); }
+
+BlockDevices devices() {
         return devices;
     }
 

@@ -1,5 +1,8 @@
 package org.keelfs.client.mount;
 
+import org.keelfs.wire.proto.PeopleProto.NamedId;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesReply;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -401,7 +404,12 @@ public final class ClientStack implements AutoCloseable {
         return new BlockDevices(blockParts, call);
     }
 
-    public FileSystem fileSystem() {
+    /** The users and groups of the cluster that have these names or ids. */
+public List<NamedId> resolve(ResolveNamesRequest request) {
+ return session.call(RpcMethod.RESOLVE_NAMES, _ -> request, ResolveNamesReply.parser()).getFoundList();
+}
+
+public FileSystem fileSystem() {
         return checked;
     }
 
