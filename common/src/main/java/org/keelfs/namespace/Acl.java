@@ -32,22 +32,24 @@ public final class Acl {
     private static final int MASK = 0x10;
     private static final int OTHER = 0x20;
 
-/** ACL_UNDEFINED_ID of linux/posix_acl.h. */
-private static final int NO_ID = -1;
+    /** ACL_UNDEFINED_ID of linux/posix_acl.h. */
+    private static final int NO_ID = -1;
 
-/**
- * What one entry allows.
- *
- * @param id null for the others
- */
-public record AclRight(String kind, @Nullable Integer id, int permissions) {}
+    /**
+     * What one entry allows.
+     *
+     * @param id null for the others
+     */
+    public record AclRight(String kind, @Nullable Integer id, int permissions) {}
 
     private record AclEntry(int tag, int permissions, int id) {
         AclEntry with(int newPermissions) {
             return new AclEntry(tag, newPermissions, id);
         }
 
-boolean isMasked() { return tag == USER || tag == GROUP_OBJ || tag == GROUP; }
+        boolean isMasked() {
+            return tag == USER || tag == GROUP_OBJ || tag == GROUP;
+        }
     }
 
     /** An ACL fitted to a mode, and the mode fitted to it. */
@@ -150,61 +152,75 @@ boolean isMasked() { return tag == USER || tag == GROUP_OBJ || tag == GROUP; }
     }
 
     /** The list that says the same as these permission bits. */
-public static Acl ofMode(int mode) {
- return new Acl(List.of(new AclEntry(USER_OBJ, mode >> 6 & 7, NO_ID), new AclEntry(GROUP_OBJ, mode >> 3 & 7, NO_ID), new AclEntry(OTHER, mode & 7, NO_ID)));
-}
+    public static Acl ofMode(int mode) {
+        return new Acl(
+                List.of(
+                        new AclEntry(USER_OBJ, mode >> 6 & 7, NO_ID),
+                        new AclEntry(GROUP_OBJ, mode >> 3 & 7, NO_ID),
+                        new AclEntry(OTHER, mode & 7, NO_ID)));
+    }
 
-/** The list in which the entry of this group lacks the right to write. */
-public Acl withoutWrite(int gid) {
- return new Acl(entries.stream().map(e -> e.tag == GROUP && e.id == gid ? e.with(e.permissions & ~Modes.WRITE) : e).toList());
-}
+    /** The list in which the entry of this group lacks the right to write. */
+    public Acl withoutWrite(int gid) {
+        return new Acl(
+                entries.stream()
+                        .map(
+                                e ->
+                                        e.tag == GROUP && e.id == gid
+                                                ? e.with(e.permissions & ~Modes.WRITE)
+                                                : e)
+                        .toList());
+    }
 
-/** The list with this entry for a group. The mask grows as needed, but no other entry gains by that. */
-public Acl withGroup(int gid, int permissions) {
- int mask = modeBits() >> 3 & 7;
- int gained = permissions & ~mask;
- var changed = new ArrayList<AclEntry>();
- for (AclEntry e : entries) {
-  if (e.tag != MASK && !(e.tag == GROUP && e.id == gid)) {
-   changed.add(e.isMasked() ? e.with(e.permissions & ~gained) : e);
-  }
- }
- changed.add(new AclEntry(GROUP, permissions, gid));
- changed.add(new AclEntry(MASK, mask | permissions, NO_ID));
- return sorted(changed);
-}
+    /**
+     * The list with this entry for a group. The mask grows as needed, but no other entry gains by
+     * that.
+     */
+    public Acl withGroup(int gid, int permissions) {
+        int mask = modeBits() >> 3 & 7;
+        int gained = permissions & ~mask;
+        var changed = new ArrayList<AclEntry>();
+        for (AclEntry e : entries) {
+            if (e.tag != MASK && !(e.tag == GROUP && e.id == gid)) {
+                changed.add(e.isMasked() ? e.with(e.permissions & ~gained) : e);
+            }
+        }
+        changed.add(new AclEntry(GROUP, permissions, gid));
+        changed.add(new AclEntry(MASK, mask | permissions, NO_ID));
+        return sorted(changed);
+    }
 
-/** The list without the entry of a group. The mask goes with the last named entry. */
-public Acl withoutGroup(int gid) {
- var rest = new Acl(entries.stream().filter(e -> e.tag != GROUP || e.id != gid).toList());
- boolean named = rest.entries.stream().anyMatch(e -> e.tag == USER || e.tag == GROUP);
- return named || rest.entries.size() == entries.size() ? rest : withoutNames();
-}
+    /** The list without the entry of a group. The mask goes with the last named entry. */
+    public Acl withoutGroup(int gid) {
+        var rest = new Acl(entries.stream().filter(e -> e.tag != GROUP || e.id != gid).toList());
+        boolean named = rest.entries.stream().anyMatch(e -> e.tag == USER || e.tag == GROUP);
+        return named || rest.entries.size() == entries.size() ? rest : withoutNames();
+    }
 
-/** What the list allows to the owner, the owning group and the others. */
-public Acl withoutNames() {
- return ofMode(modeBits() & (0707 | permissionsOf(GROUP_OBJ) << 3));
-}
+    /** What the list allows to the owner, the owning group and the others. */
+    public Acl withoutNames() {
+        return ofMode(modeBits() & (0707 | permissionsOf(GROUP_OBJ) << 3));
+    }
 
-/** The entries after the mask, for a file with these owners. */
-public List<AclRight> rights(int uid, int gid) {
- int mask = modeBits() >> 3 & 7;
- var rights = new ArrayList<AclRight>();
- for (AclEntry e : entries) {
-  int permissions = e.isMasked() ? e.permissions & mask : e.permissions;
-  switch (e.tag) {
-   case USER_OBJ -> rights.add(new AclRight("owner", uid, permissions));
-   case USER -> rights.add(new AclRight("user", e.id, permissions));
-   case GROUP_OBJ -> rights.add(new AclRight("owning group", gid, permissions));
-   case GROUP -> rights.add(new AclRight("group", e.id, permissions));
-   case OTHER -> rights.add(new AclRight("others", null, permissions));
-   default -> {}
-  }
- }
- return rights;
-}
+    /** The entries after the mask, for a file with these owners. */
+    public List<AclRight> rights(int uid, int gid) {
+        int mask = modeBits() >> 3 & 7;
+        var rights = new ArrayList<AclRight>();
+        for (AclEntry e : entries) {
+            int permissions = e.isMasked() ? e.permissions & mask : e.permissions;
+            switch (e.tag) {
+                case USER_OBJ -> rights.add(new AclRight("owner", uid, permissions));
+                case USER -> rights.add(new AclRight("user", e.id, permissions));
+                case GROUP_OBJ -> rights.add(new AclRight("owning group", gid, permissions));
+                case GROUP -> rights.add(new AclRight("group", e.id, permissions));
+                case OTHER -> rights.add(new AclRight("others", null, permissions));
+                default -> {}
+            }
+        }
+        return rights;
+    }
 
-/** Whether each entry has all rights of the mask. */
+    /** Whether each entry has all rights of the mask. */
     public boolean allowsEverybody(int mask) {
         return entries.stream().allMatch(e -> (e.permissions & mask) == mask);
     }

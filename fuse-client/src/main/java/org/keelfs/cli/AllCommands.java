@@ -1,6 +1,5 @@
 package org.keelfs.cli;
 
-import org.keelfs.cli.mount.AccessCommand;
 import org.keelfs.cli.admin.DashboardCommand;
 import org.keelfs.cli.admin.DebugCommand;
 import org.keelfs.cli.admin.FsckCommand;
@@ -13,6 +12,7 @@ import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.cluster.ClusterCommand;
 import org.keelfs.cli.cluster.DownCommand;
 import org.keelfs.cli.cluster.UpCommand;
+import org.keelfs.cli.mount.AccessCommand;
 import org.keelfs.cli.mount.BenchCommand;
 import org.keelfs.cli.mount.BlockCommand;
 import org.keelfs.cli.mount.GetCommand;
@@ -48,7 +48,8 @@ import picocli.CommandLine.Command;
             UserCommand.class,
             GroupCommand.class,
             RoleCommand.class,
-            HostCommand.class, AccessCommand.class,
+            HostCommand.class,
+            AccessCommand.class,
             LogInCommand.class,
             LogOutCommand.class,
             WhoAmICommand.class,

@@ -1,7 +1,5 @@
 package org.keelfs.cli.mount;
 
-import org.keelfs.wire.proto.PeopleProto.NamedId;
-import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -19,6 +17,8 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.model.Caller;
+import org.keelfs.wire.proto.PeopleProto.NamedId;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import picocli.CommandLine.Option;
 
 /** A client without a mount, for one command. */
@@ -28,7 +28,7 @@ final class VolumeSession implements AutoCloseable {
     private final ClientStack stack;
     private final VolumeFiles files;
     private final BlockDevices devices;
-private final TreeAccess access;
+    private final TreeAccess access;
 
     /** Options of commands that work on the files of a volume. */
     static final class Options {
@@ -89,14 +89,18 @@ private final TreeAccess access;
         var call = new Call(caller(), pid, UMASK, true);
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
-this.access = new TreeAccess(stack.fileSystem(), files, call);
+        this.access = new TreeAccess(stack.fileSystem(), files, call);
     }
 
-    TreeAccess access() { return access; }
+    TreeAccess access() {
+        return access;
+    }
 
-List<NamedId> resolve(ResolveNamesRequest.Builder request) { return stack.resolve(request.build()); }
+    List<NamedId> resolve(ResolveNamesRequest.Builder request) {
+        return stack.resolve(request.build());
+    }
 
-BlockDevices devices() {
+    BlockDevices devices() {
         return devices;
     }
 

@@ -1,8 +1,5 @@
 package org.keelfs.client.mount;
 
-import org.keelfs.wire.proto.PeopleProto.NamedId;
-import org.keelfs.wire.proto.PeopleProto.ResolveNamesReply;
-import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -76,6 +73,9 @@ import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.PeopleProto.NamedId;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesReply;
+import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -405,11 +405,12 @@ public final class ClientStack implements AutoCloseable {
     }
 
     /** The users and groups of the cluster that have these names or ids. */
-public List<NamedId> resolve(ResolveNamesRequest request) {
- return session.call(RpcMethod.RESOLVE_NAMES, _ -> request, ResolveNamesReply.parser()).getFoundList();
-}
+    public List<NamedId> resolve(ResolveNamesRequest request) {
+        return session.call(RpcMethod.RESOLVE_NAMES, _ -> request, ResolveNamesReply.parser())
+                .getFoundList();
+    }
 
-public FileSystem fileSystem() {
+    public FileSystem fileSystem() {
         return checked;
     }
 

@@ -1,40 +1,55 @@
 package org.keelfs.it.rights;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.it.cluster.ClusterDirectory;
-import org.junit.jupiter.params.provider.CsvSource;
-import java.io.IOException;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.params.provider.ValueSource;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.it.cluster.ClusterDirectory;
 
 /** Honest mounts and commands of limited sessions, against the server that checks them. */
 @Timeout(value = 240, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class LimitedMountTest {
- @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS) static Path directory;
- @TempDir(cleanup = CleanupMode.ON_SUCCESS) static Path home;
- private static LimitedMounts mounts;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
 
- @BeforeAll static void start() throws IOException {
-  mounts = new LimitedMounts(directory, home);
-  mounts.start();
-  mounts.compile("/rights/tree");
- }
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    static Path home;
 
- @AfterAll static void stop() { mounts.close(); }
+    private static LimitedMounts mounts;
 
- @ParameterizedTest @ValueSource(strings = {"host", "person"})
- void randomCallsAnswerAsOnALocalDisk(String mount) { mounts.compareWithLocalDisk(mount, 1); }
+    @BeforeAll
+    static void start() throws IOException {
+        mounts = new LimitedMounts(directory, home);
+        mounts.start();
+        mounts.compile("/rights/tree");
+    }
 
- @Test void rootAndForeignUsersAreNobody() {
-  String owners = mounts.run("""
+    @AfterAll
+    static void stop() {
+        mounts.close();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"host", "person"})
+    void randomCallsAnswerAsOnALocalDisk(String mount) {
+        mounts.compareWithLocalDisk(mount, 1);
+    }
+
+    @Test
+    void rootAndForeignUsersAreNobody() {
+        String owners =
+                mounts.run(
+                        """
     mkdir -m 1777 root/squash; install -m 600 /dev/null root/squash/secret; cd host/squash
     fails 'Permission denied' cat secret
     fails 'not permitted' rm -f secret
@@ -44,19 +59,24 @@ final class LimitedMountTest {
     alice stat -c %u:%g person/squash/by-person
     cd root/squash; stat -c '%n %u:%g %s' by-*
     """);
-  assertEquals("""
+        assertEquals(
+                """
     1:1
     by-foreign 65534:65534 2
     by-own 1001:1001 2
     by-person 1500:1500 2
     by-root 65534:65534 2
-    """, owners);
- }
+    """,
+                owners);
+    }
 
- /** Root takes the rights away while the changes are still in the memory of the mount. */
- @ParameterizedTest @CsvSource({"host, 1001", "person, 1"})
- void changesFromBeforeALossOfRightsAreSaved(String mount, int uid) {
-  String found = mounts.run("""
+    /** Root takes the rights away while the changes are still in the memory of the mount. */
+    @ParameterizedTest
+    @CsvSource({"host, 1001", "person, 1"})
+    void changesFromBeforeALossOfRightsAreSaved(String mount, int uid) {
+        String found =
+                mounts.run(
+                        """
     mount=%s; uid=%d; top=late-$mount
     mkdir -p root/$top/open; chmod 777 root/$top/open; install -m 666 /dev/null root/$top/open/shared
     as $uid sh -ec "cd $mount/$top/open; mkdir d; for i in \\$(seq 50); do echo \\$i >d/f\\$i; echo \\$i >g\\$i; done
@@ -64,12 +84,16 @@ final class LimitedMountTest {
     chmod 700 root/$top; chmod 600 root/$top/open/shared; chmod 700 root/$top/open; chown 0 root/$top/open/d
     fails 'Permission denied' as $uid cat $mount/$top/open/g1
     cd root/$top/open; cat d/* g* | wc -l; cat shared closed
-    """.formatted(mount, uid));
-  assertEquals("100\nkept\nown\n", found);
- }
+    """
+                                .formatted(mount, uid));
+        assertEquals("100\nkept\nown\n", found);
+    }
 
- @Test void aGroupGetsATreeAndLosesIt() {
-  String shown = mounts.run("""
+    @Test
+    void aGroupGetsATreeAndLosesIt() {
+        String shown =
+                mounts.run(
+                        """
     access() { keelfs access "$@" --dir "$RUN"; }
     (umask 077; mkdir -p root/project/sub; echo old >root/project/sub/old; ln -s /etc/passwd root/project/link)
     fails 'Permission denied' alice cat person/project/sub/old
@@ -86,7 +110,8 @@ final class LimitedMountTest {
     getfacl -Rsp root/project/sub/{old,new}; getfacl -sp root/project; stat -c %a root/project/sub{,/old}
     fails 'no such group' access grant /project strangers read
     """);
-  assertEquals("""
+        assertEquals(
+                """
     old
     more
     new
@@ -104,6 +129,7 @@ final class LimitedMountTest {
     more
     700
     600
-    """, shown);
- }
+    """,
+                shown);
+    }
 }

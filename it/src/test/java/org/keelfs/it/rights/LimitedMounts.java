@@ -1,27 +1,32 @@
 package org.keelfs.it.rights;
 
-import org.keelfs.it.cluster.Cluster;
-import java.time.Duration;
-import java.nio.file.Files;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.nio.file.Path;
-import org.keelfs.it.cluster.Shell;
-import java.nio.file.StandardCopyOption;
 import java.util.TreeMap;
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.Shell;
+
 /**
- * A cluster with the mounts of root, of a squashed host and of the person alice. Scripts run in a directory that has these mounts as {@code root}, {@code host} and {@code person}.
+ * A cluster with the mounts of root, of a squashed host and of the person alice. Scripts run in a
+ * directory that has these mounts as {@code root}, {@code host} and {@code person}.
  *
- * <p>The host speaks for the ids 1000 to 1999. Alice has the uid 1500 in the cluster, and is in the group team, 1600. Her local user is daemon, 1: fusermount3 needs a user with a name.
+ * <p>The host speaks for the ids 1000 to 1999. Alice has the uid 1500 in the cluster, and is in the
+ * group team, 1600. Her local user is daemon, 1: fusermount3 needs a user with a name.
  */
 final class LimitedMounts implements AutoCloseable {
- private static final Duration SHELL = Duration.ofSeconds(200);
+    private static final Duration SHELL = Duration.ofSeconds(200);
 
- /** Functions for all scripts. */
- private static final String FUNCTIONS = """
+    /** Functions for all scripts. */
+    private static final String FUNCTIONS =
+            """
    PATH=$HOME/scripts:$PATH
    as() { setpriv --reuid $1 --regid $1 --clear-groups "${@:2}"; }
    alice() { as 1 "$@"; }
@@ -33,8 +38,9 @@ final class LimitedMounts implements AutoCloseable {
    }
    """;
 
- /** The checkout may be closed to other users. So they get a copy of the program. */
- private static final String INSTALL = """
+    /** The checkout may be closed to other users. So they get a copy of the program. */
+    private static final String INSTALL =
+            """
    chmod 755 .; mkdir lib classes; cp -r "$1/scripts" .; set -f; IFS=:
    for entry in $KEELFS_CLASSPATH; do
      case $entry in
@@ -47,84 +53,119 @@ final class LimitedMounts implements AutoCloseable {
    install -d -o 1 -g 1 person .config
    """;
 
- private final Cluster cluster;
- private final Path home;
+    private final Cluster cluster;
+    private final Path home;
 
- LimitedMounts(Path directory, Path home) {
-  this.home = home;
-  this.cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"));
- }
+    LimitedMounts(Path directory, Path home) {
+        this.home = home;
+        this.cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"));
+    }
 
- /** Makes the host and the person, and starts their mounts. */
- void start() {
-  Shell.run(home, cluster.environment(), List.of("bash", "-euc", INSTALL, "-", System.getProperty("keelfs.root", ".")), SHELL).orThrow();
-  addHost("host", "writer");
-  String token = cluster.admin("user", "add", "alice", "--uid", "1500", "--volume", "main").orThrow().strip();
-  cluster.admin("group", "add", "team", "--gid", "1600").orThrow();
-  cluster.admin("group", "join", "team", "alice").orThrow();
-  run("""
+    /** Makes the host and the person, and starts their mounts. */
+    void start() {
+        Shell.run(
+                        home,
+                        cluster.environment(),
+                        List.of(
+                                "bash",
+                                "-euc",
+                                INSTALL,
+                                "-",
+                                System.getProperty("keelfs.root", ".")),
+                        SHELL)
+                .orThrow();
+        addHost("host", "writer");
+        String token =
+                cluster.admin("user", "add", "alice", "--uid", "1500", "--volume", "main")
+                        .orThrow()
+                        .strip();
+        cluster.admin("group", "add", "team", "--gid", "1600").orThrow();
+        cluster.admin("group", "join", "team", "alice").orThrow();
+        run(
+                """
     ln -s '%s' root; chmod 755 root/
     echo her-password | alice keelfs login '%s' --password-file -
     start host keelfs mount --config host.yaml main
     start person alice keelfs mount main
-    """.formatted(cluster.mount(), token));
- }
+    """
+                        .formatted(cluster.mount(), token));
+    }
 
- /** Writes NAME.yaml, the settings of a new host with the ids 1000 to 1999. */
- void addHost(String name, String role) {
-  cluster.keelfs("pki", "issue", name + "=client", "--pki", cluster.directory().resolve("pki").toString()).orThrow();
-  cluster.admin("host", "set", name, "--role", role, "--uids", "1000-1999").orThrow();
-  run("""
+    /** Writes NAME.yaml, the settings of a new host with the ids 1000 to 1999. */
+    void addHost(String name, String role) {
+        cluster.keelfs(
+                        "pki",
+                        "issue",
+                        name + "=client",
+                        "--pki",
+                        cluster.directory().resolve("pki").toString())
+                .orThrow();
+        cluster.admin("host", "set", name, "--role", role, "--uids", "1000-1999").orThrow();
+        run(
+                """
     name=%s; mkdir $name.files; cp "$RUN"/pki/{ca.crt,$name.crt,$name.key} "$RUN"/secret/volume.pass $name.files
     sed -E -e "s|$RUN/[a-z]+/|$HOME/$name.files/|" -e "s|/client[.]|/$name.|" -e '/^metrics-port/d' "$RUN"/conf/mount1.yaml >$name.yaml
     chown -R 1001 $name.files
-    """.formatted(name));
- }
+    """
+                        .formatted(name));
+    }
 
- Cluster cluster() { return cluster; }
+    Cluster cluster() {
+        return cluster;
+    }
 
- /** Runs bash as root, and returns its output. {@code $RUN} is the cluster's directory, on a local disk. */
- String run(String script) {
-  Map<String, String> environment = new TreeMap<>(cluster.environment());
-  environment.put("HOME", home.toString());
-  environment.put("RUN", cluster.directory().toString());
-  environment.put("XDG_CONFIG_HOME", "");
-  environment.put("LC_ALL", "C.UTF-8");
-  environment.put("KEELFS_CLASSPATH", home + "/classes:" + home + "/lib/*");
-  return Shell.bash(home, environment, FUNCTIONS + script, SHELL).named(script).orThrow();
- }
+    /**
+     * Runs bash as root, and returns its output. {@code $RUN} is the cluster's directory, on a
+     * local disk.
+     */
+    String run(String script) {
+        Map<String, String> environment = new TreeMap<>(cluster.environment());
+        environment.put("HOME", home.toString());
+        environment.put("RUN", cluster.directory().toString());
+        environment.put("XDG_CONFIG_HOME", "");
+        environment.put("LC_ALL", "C.UTF-8");
+        environment.put("KEELFS_CLASSPATH", home + "/classes:" + home + "/lib/*");
+        return Shell.bash(home, environment, FUNCTIONS + script, SHELL).named(script).orThrow();
+    }
 
- /** Compiles a C program of the resources, and names it after its file. */
- void compile(String resource) throws IOException {
-  try (InputStream source = LimitedMounts.class.getResourceAsStream(resource + ".c")) {
-   Path file = home.resolve(Path.of(resource + ".c").getFileName());
-   Files.copy(source, file, StandardCopyOption.REPLACE_EXISTING);
-   run("f='%s'; gcc -O1 -w -o ${f%%.c} $f".formatted(file));
-  }
- }
+    /** Compiles a C program of the resources, and names it after its file. */
+    void compile(String resource) throws IOException {
+        try (InputStream source = LimitedMounts.class.getResourceAsStream(resource + ".c")) {
+            Path file = home.resolve(Path.of(resource + ".c").getFileName());
+            Files.copy(source, file, StandardCopyOption.REPLACE_EXISTING);
+            run("f='%s'; gcc -O1 -w -o ${f%%.c} $f".formatted(file));
+        }
+    }
 
- /** Unmounts. A mount warns of each change that the server has refused late, so a warning fails the test. */
- @Override public void close() {
-  try (cluster) {
-   String warnings = run("""
+    /**
+     * Unmounts. A mount warns of each change that the server has refused late, so a warning fails
+     * the test.
+     */
+    @Override
+    public void close() {
+        try (cluster) {
+            String warnings =
+                    run(
+                            """
      for point in $(awk -v below=$HOME/ 'index($2, below) == 1 { print $2 }' /proc/mounts); do
        umount $point || umount -l $point
        for i in $(seq 300); do grep -qsa "[m]ain.$point" /proc/[0-9]*/cmdline || break; sleep 0.1; done
      done
      grep -shE 'WARN|ERROR|Exception' *.log || true
      """);
-   assertEquals("", warnings);
-  }
- }
+            assertEquals("", warnings);
+        }
+    }
 
-
- /**
-  * Plays the random calls of tree.c on a mount and on a local disk, and compares the answers. Root's mount then shows what the server has.
-  *
-  * @param mount host or person
-  */
- void compareWithLocalDisk(String mount, int seed) {
-  run("""
+    /**
+     * Plays the random calls of tree.c on a mount and on a local disk, and compares the answers.
+     * Root's mount then shows what the server has.
+     *
+     * @param mount host or person
+     */
+    void compareWithLocalDisk(String mount, int seed) {
+        run(
+                """
     mount=%s; seed=%d; name=tree-$mount-$seed
     mkdir -m 755 "$RUN/$name" root/$name
     for top in "$RUN" root; do ./tree make $seed "$top/$name" 0 1001 1002 1500 1600 2500; done
@@ -144,7 +185,7 @@ final class LimitedMounts implements AutoCloseable {
     fi
     ./tree show $seed "$RUN/$name" >wanted; ./tree show $seed root/$name >got
     diff -U 2 wanted got | head -40 >&2
-    """.formatted(mount, seed));
- }
-
+    """
+                        .formatted(mount, seed));
+    }
 }

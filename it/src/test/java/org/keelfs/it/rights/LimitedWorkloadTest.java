@@ -1,45 +1,58 @@
 package org.keelfs.it.rights;
 
-import org.junit.jupiter.api.AfterAll;
-import java.util.ArrayList;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.it.cluster.ClusterDirectory;
-import java.io.IOException;
-import java.util.List;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.nio.file.Path;
-import org.keelfs.it.posix.PosixChecks;
-import org.junit.jupiter.api.Tag;
-import org.keelfs.it.cluster.Tags;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
+import org.keelfs.it.posix.PosixChecks;
 
 /** Programs and commands on a squashed host, for a reader and for a person. */
 @Tag(Tags.WORKLOADS)
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class LimitedWorkloadTest {
- @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS) static Path directory;
- @TempDir(cleanup = CleanupMode.ON_SUCCESS) static Path home;
- private static LimitedMounts mounts;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
 
- @BeforeAll static void start() throws IOException {
-  mounts = new LimitedMounts(directory, home);
-  mounts.start();
-  mounts.compile("/rights/tree");
-mounts.compile("/posix/checks");
-mounts.compile("/posix/differ");
- }
+    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
+    static Path home;
 
- @AfterAll static void stop() { mounts.close(); }
+    private static LimitedMounts mounts;
 
- /** Runs bash as an ordinary user, in a new directory of hers. {@code $LOCAL} is one on a local disk. */
- private static String asUser(String mount, String name, String script) {
-  return mounts.run("""
+    @BeforeAll
+    static void start() throws IOException {
+        mounts = new LimitedMounts(directory, home);
+        mounts.start();
+        mounts.compile("/rights/tree");
+        mounts.compile("/posix/checks");
+        mounts.compile("/posix/differ");
+    }
+
+    @AfterAll
+    static void stop() {
+        mounts.close();
+    }
+
+    /**
+     * Runs bash as an ordinary user, in a new directory of hers. {@code $LOCAL} is one on a local
+     * disk.
+     */
+    private static String asUser(String mount, String name, String script) {
+        return mounts.run(
+                """
     mount=%s; name=%s-$mount
     if [ $mount = host ]; then here=1001 there=1001; else here=1 there=1500; fi
     install -d -o $there -g $there root/$name; install -d -o $here -g $here $name
@@ -47,28 +60,41 @@ mounts.compile("/posix/differ");
     %s
     END
     LOCAL=$HOME/$name as $here bash -euo pipefail -c "cd $mount/$name; . $HOME/$name.sh"
-    """.formatted(mount, name, script));
- }
+    """
+                        .formatted(mount, name, script));
+    }
 
- @ParameterizedTest @ValueSource(ints = {2, 3, 4, 5})
- void moreRandomTreesAnswerAsOnALocalDisk(int seed) {
-  mounts.compareWithLocalDisk("host", seed);
-  mounts.compareWithLocalDisk("person", seed);
- }
+    @ParameterizedTest
+    @ValueSource(ints = {2, 3, 4, 5})
+    void moreRandomTreesAnswerAsOnALocalDisk(int seed) {
+        mounts.compareWithLocalDisk("host", seed);
+        mounts.compareWithLocalDisk("person", seed);
+    }
 
- @ParameterizedTest @ValueSource(strings = {"host", "person"})
- void theConformanceChecksOfOneUserPass(String mount) {
-  var checks = new ArrayList<>(PosixChecks.ALL);
-  checks.removeAll(List.of("attributes", "special", "setuid_bits"));
-  asUser(mount, "checks", """
+    @ParameterizedTest
+    @ValueSource(strings = {"host", "person"})
+    void theConformanceChecksOfOneUserPass(String mount) {
+        var checks = new ArrayList<>(PosixChecks.ALL);
+        checks.removeAll(List.of("attributes", "special", "setuid_bits"));
+        asUser(
+                mount,
+                "checks",
+                """
     for check in %s; do mkdir $check; $HOME/checks $check $check; done
     for seed in 1 2 3; do mkdir $seed $LOCAL/$seed; $HOME/differ $seed 1500 $LOCAL/$seed $PWD/$seed; done
-    """.formatted(String.join(" ", checks)));
- }
+    """
+                        .formatted(String.join(" ", checks)));
+    }
 
- @ParameterizedTest @ValueSource(strings = {"host", "person"})
- void gitCpAndRsyncWork(String mount) {
-  assertEquals("two\none\n", asUser(mount, "tools", """
+    @ParameterizedTest
+    @ValueSource(strings = {"host", "person"})
+    void gitCpAndRsyncWork(String mount) {
+        assertEquals(
+                "two\none\n",
+                asUser(
+                        mount,
+                        "tools",
+                        """
     git init -q repo; cd repo; git config user.name t; git config user.email t@t
     for i in $(seq 200); do mkdir -p d$((i % 9)); seq $i >d$((i % 9))/f$i; done
     git add .; git commit -q -m one; git rm -q d1/f1; git mv d2/f2 d3/; git commit -q -a -m two
@@ -81,11 +107,13 @@ mounts.compile("/posix/differ");
     for tree in copy again synced; do diff -r $LOCAL/tree $tree; diff <(kinds $LOCAL/tree) <(kinds $tree); done
     rsync -anci $LOCAL/tree/ synced; chmod -R u+w .; rm -r repo clone copy again synced
     """));
- }
+    }
 
- @Test void aReaderReadsAndGetsErofs() {
-  mounts.addHost("reader", "reader");
-  mounts.run("""
+    @Test
+    void aReaderReadsAndGetsErofs() {
+        mounts.addHost("reader", "reader");
+        mounts.run(
+                """
     mkdir -m 777 root/read; head -c 3M /dev/urandom >big; install -m 666 big root/read/big
     start reader keelfs mount --config reader.yaml main
     as 1001 cmp big reader/read/big; as 1001 flock -s reader/read/big true
@@ -94,10 +122,14 @@ mounts.compile("/posix/differ");
     as_host 1001 reader get /read/big - | cmp big -
     fails 'role reader' as_host 1001 reader put big /read/new
     """);
- }
+    }
 
- @Test void commandsAndBlockDevicesAreJudgedAsFiles() {
-  assertEquals("hers\nfile\none\ntwo\ntwo\nthree\n", mounts.run("""
+    @Test
+    void commandsAndBlockDevicesAreJudgedAsFiles() {
+        assertEquals(
+                "hers\nfile\none\ntwo\ntwo\nthree\n",
+                mounts.run(
+                        """
     block() { keelfs block "$@" --dir "$RUN"; }
     sector() { alice keelfs block read $1 0 | tr -d '\\0'; }
     install -d -o 1500 -m 700 root/hers; install -d -m 733 root/drop
@@ -114,5 +146,5 @@ mounts.compile("/posix/differ");
     sector shared; chmod 666 $devices/shared; echo three | alice keelfs block write shared 0
     chmod 1777 $devices; alice keelfs block snapshot shared copy; sector copy
     """));
- }
+    }
 }
