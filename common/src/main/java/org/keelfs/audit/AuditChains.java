@@ -68,18 +68,27 @@ public record AuditChains(AuditTables rows) {
                         parse(rows.state(USAGE + stamp.who()), 0, AuditUsage.getDefaultInstance()),
                         stamp.timeMs());
         long share = head.getLimitBytes() / DAILY_SHARE;
-        int chain = usage.bytes() < share ? MAIN : OVERFLOW;
+        // Reports and failures cost their author nothing, so they leave half of the share to the
+        // rest.
+        long room = events.stream().allMatch(AuditChains::isCheap) ? share / 2 : share;
+        long before = usage.bytes();
+        int chain = before < room ? MAIN : OVERFLOW;
         var record =
                 AuditRecord.newBuilder()
                         .setWho(stamp.who())
                         .setTimeMs(stamp.timeMs())
                         .setSession(session)
                         .addAllEvents(events);
-        List<AuditAlert> alerts = usage.add(stamp, events, put(head, chain, record));
-        if (chain == MAIN && usage.bytes() >= share) {
+        long bytes = put(head, chain, record);
+        List<AuditAlert> alerts = usage.add(stamp, events, chain == MAIN ? bytes : 0);
+        boolean all = usage.bytes() >= share;
+        if (before < (all ? share : share / 2) && usage.bytes() >= share / 2) {
             String text =
-                    "%s has used up its share of the audit log for today, and its further entries are dropped first: look at them, or raise audit-size"
-                            .formatted(stamp.who());
+                    "%s has used up %s of its share of the audit log for today, and its further %s are dropped first: look at them, or raise audit-size"
+                            .formatted(
+                                    stamp.who(),
+                                    all ? "all" : "half",
+                                    all ? "entries" : "opens and failures");
             alerts.add(alert("share:" + stamp.who(), text, stamp.timeMs()));
         }
         for (AuditAlert alert : alerts) {
@@ -87,6 +96,14 @@ public record AuditChains(AuditTables rows) {
         }
         rows.putState(USAGE + stamp.who(), usage.stored().toByteArray());
         rows.putState(HEAD, head.build().toByteArray());
+    }
+
+    /**
+     * Whether an event is the word of a mount, or a call that has failed. A client can cause any
+     * number of these.
+     */
+    public static boolean isCheap(AuditEvent event) {
+        return event.getSource() == AuditSource.REPORTED_BY_MOUNT || event.getErrno() != 0;
     }
 
     /** Records that entries are missing or changed. {@code audit verify} reports this entry. */

@@ -52,7 +52,7 @@ final class HolderUsage {
         }
     }
 
-    /** Bytes of the holder's records today. */
+    /** Bytes of the holder's records in the main chain today. */
     long bytes() {
         return bytes;
     }

@@ -1,5 +1,6 @@
 package org.keelfs.cli;
 
+import org.keelfs.cli.admin.AuditLogCommand;
 import org.keelfs.cli.admin.DashboardCommand;
 import org.keelfs.cli.admin.DebugCommand;
 import org.keelfs.cli.admin.FsckCommand;
@@ -66,6 +67,7 @@ import picocli.CommandLine.Command;
             MetadataServersCommand.class,
             HealCommand.class,
             FsckCommand.class,
+            AuditLogCommand.class,
             BenchCommand.class,
             ConfigCommand.class
         })

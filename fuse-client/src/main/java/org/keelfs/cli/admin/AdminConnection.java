@@ -25,6 +25,10 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.AuditProto.AuditReadReply;
+import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
@@ -290,6 +294,14 @@ public final class AdminConnection implements AutoCloseable {
     BackupReply backup(long offset) throws InterruptedException {
         var request = BackupRequest.newBuilder().setOffset(offset).build();
         return call(RpcMethod.BACKUP, request, COUNT_TIMEOUT_MS, BackupReply.parser());
+    }
+
+    AuditReadReply readAudit(AuditReadRequest request) throws InterruptedException {
+        return call(RpcMethod.AUDIT_READ, request, AuditReadReply.parser());
+    }
+
+    AuditVerifyReply verifyAudit(AuditVerifyRequest request) throws InterruptedException {
+        return call(RpcMethod.AUDIT_VERIFY, request, AuditVerifyReply.parser());
     }
 
     /** Begins a check, or asks how far it is. */

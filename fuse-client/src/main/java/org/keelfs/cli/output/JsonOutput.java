@@ -2,7 +2,9 @@ package org.keelfs.cli.output;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.ObjectWriter;
 import java.util.HexFormat;
+import java.util.function.Function;
 import org.keelfs.base.Printable;
 
 /** Output for programs. Stateless. */
@@ -15,9 +17,18 @@ public final class JsonOutput {
     }
 
     public static String text(Object value) {
+        return text(new ObjectMapper().writerWithDefaultPrettyPrinter(), value);
+    }
+
+    /** Makes one line of JSON from each value, for a listing that has no end. */
+    public static Function<Object, String> lines() {
+        ObjectWriter writer = new ObjectMapper().writer();
+        return value -> text(writer, value);
+    }
+
+    private static String text(ObjectWriter writer, Object value) {
         try {
-            String json =
-                    new ObjectMapper().writerWithDefaultPrettyPrinter().writeValueAsString(value);
+            String json = writer.writeValueAsString(value);
             // Jackson escapes only the control characters below the space.
             var text = new StringBuilder();
             for (int i = 0; i < json.length(); i++) {

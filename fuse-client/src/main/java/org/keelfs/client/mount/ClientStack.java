@@ -23,7 +23,9 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.client.activity.AccessLog;
 import org.keelfs.client.activity.Activity;
+import org.keelfs.client.activity.AuditedFileSystem;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.WaitReasons;
 import org.keelfs.client.api.Call;
@@ -129,6 +131,7 @@ public final class ClientStack implements AutoCloseable {
     private final NodeConnections nodes;
     private final BufferedFileData data;
     private final Vfs vfs;
+    private final AccessLog accesses = new AccessLog();
     private final CheckedFileSystem checked;
     private final BlockParts blockParts;
     private final MountInspector inspector;
@@ -411,7 +414,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     public FileSystem fileSystem() {
-        return checked;
+        return new AuditedFileSystem(checked, accesses, vfs::in);
     }
 
     /** Passes events of the session on to the parts. */
@@ -427,7 +430,7 @@ public final class ClientStack implements AutoCloseable {
         @Override
         public MountReport report() {
             return serving
-                    ? nodes.missed().addTo(inspector.report())
+                    ? accesses.addTo(nodes.missed().addTo(inspector.report()))
                     : MountReport.getDefaultInstance();
         }
 
@@ -435,6 +438,7 @@ public final class ClientStack implements AutoCloseable {
         public void onReported(MountReport report) {
             if (serving) {
                 nodes.missed().onReported(report);
+                accesses.onReported(report);
             }
         }
 

@@ -235,7 +235,8 @@ public final class Vfs implements FileSystem {
 
     // ---- numbers ----
 
-    private InodeId in(InodeId nodeid) {
+    /** The server's number of an inode that the kernel names. */
+    public InodeId in(InodeId nodeid) {
         return nodeid.equals(InodeId.ROOT) ? root : MovedFiles.withoutAlias(nodeid);
     }
 

@@ -166,6 +166,22 @@ final class DashboardTest {
     }
 
     @Test
+    void theAuditPageFindsEntriesAndShowsNamesAsText() {
+        cluster.shell("mkdir audited 'audited/<img src=x>'; sync .", SHELL).orThrow();
+        try {
+            browser.element("nav a[href='audit.html']").click();
+            browser.await("#entries", "main:/audited");
+            browser.element("input[name=path]").sendKeys("/audited", Keys.ENTER);
+            browser.await("#found", "2 entries");
+            browser.await("#entries tbody tr:first-child", "mkdir ok main:/audited/<img src=x>");
+            assertEquals(0L, browser.script("return document.images.length"));
+        } finally {
+            browser.open(link());
+            browser.await("#nodes", "node" + NODES);
+        }
+    }
+
+    @Test
     void whichMetadataServerLeads() {
         browser.await("#servers tbody td:nth-child(1)", "metadata1");
         browser.await("#servers tbody td:nth-child(3)", "leader");

@@ -6,13 +6,15 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditChains;
 import org.keelfs.metadata.audit.AuditCommand.Pending;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
 
 /**
  * The events that wait for their record, by holder. A holder with too many events gets them counted
- * instead of listed, and takes no room from others. Thread-safe.
+ * instead of listed, and takes no room from others. Its reports, its failures and its other events
+ * wait apart, so a flood of one kind hides no other kind. Thread-safe.
  */
 final class AuditQueue {
     static final String NOT_LISTED = "too many to list";
@@ -20,14 +22,12 @@ final class AuditQueue {
     /** Events of one record. */
     private static final int RECORD_EVENTS = 1_024;
 
-    /**
-     * Events of one holder, and of all holders: two reports of a mount, and about 20 MB of heap.
-     */
+    /** Events of one lane, and of all lanes: two reports of a mount, and about 20 MB of heap. */
     private static final int HOLDER_EVENTS_MAX = 20_000;
 
     private static final int EVENTS_MAX = 100_000;
 
-    /** A holder always has room for this many events. */
+    /** A lane always has room for this many events. */
     private static final int SURE_EVENTS = 128;
 
     /** The events of one holder for one record. */
@@ -35,25 +35,29 @@ final class AuditQueue {
 
     private record Counted(String action, AuditSource source, int errno) {}
 
+    private record Lane(String holder, AuditSource source, boolean cheap) {}
+
     private static final class Waiting {
         final ArrayDeque<Pending> events = new ArrayDeque<>();
         final Map<Counted, Long> counts = new LinkedHashMap<>();
     }
 
-    private final LinkedHashMap<String, Waiting> holders = new LinkedHashMap<>();
+    private final LinkedHashMap<Lane, Waiting> lanes = new LinkedHashMap<>();
     private int eventCount;
 
     /**
      * @param listed false: the event is only counted
      */
     synchronized void add(String holder, Pending pending, boolean listed) {
-        Waiting waiting = holders.computeIfAbsent(holder, _ -> new Waiting());
+        AuditEvent event = pending.event();
+        var lane = new Lane(holder, event.getSource(), AuditChains.isCheap(event));
+        Waiting waiting = lanes.computeIfAbsent(lane, _ -> new Waiting());
+        int room = lane.cheap() ? EVENTS_MAX / 2 : EVENTS_MAX;
         int own = waiting.events.size();
-        if (listed && (own < SURE_EVENTS || (own < HOLDER_EVENTS_MAX && eventCount < EVENTS_MAX))) {
+        if (listed && (own < SURE_EVENTS || (own < HOLDER_EVENTS_MAX && eventCount < room))) {
             waiting.events.add(pending);
             eventCount++;
         } else {
-            AuditEvent event = pending.event();
             waiting.counts.merge(
                     new Counted(event.getAction(), event.getSource(), event.getErrno()),
                     1 + event.getRepeats(),
@@ -61,9 +65,9 @@ final class AuditQueue {
         }
     }
 
-    /** Takes the next record's events, from each holder in turn. Null: nothing waits. */
+    /** Takes the next record's events, from each lane in turn. Null: nothing waits. */
     synchronized @Nullable Batch take() {
-        Map.Entry<String, Waiting> first = holders.pollFirstEntry();
+        Map.Entry<Lane, Waiting> first = lanes.pollFirstEntry();
         if (first == null) {
             return null;
         }
@@ -86,8 +90,8 @@ final class AuditQueue {
             eventCount--;
         }
         if (!waiting.events.isEmpty()) {
-            holders.put(first.getKey(), waiting);
+            lanes.put(first.getKey(), waiting);
         }
-        return new Batch(first.getKey(), events);
+        return new Batch(first.getKey().holder(), events);
     }
 }

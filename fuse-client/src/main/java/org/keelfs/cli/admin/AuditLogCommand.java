@@ -1,0 +1,177 @@
+package org.keelfs.cli.admin;
+
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditLine;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.wire.proto.AuditProto.AuditReadReply;
+import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
+import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The command {@code keelfs audit}. */
+@Command(
+        name = "audit",
+        description = "Shows and verifies the audit log: who did what, when, and with what result.",
+        subcommands = {AuditLogCommand.Show.class, AuditLogCommand.Verify.class})
+public final class AuditLogCommand {
+    private static long sinceMs(@Nullable Duration since) {
+        return since == null ? 0 : System.currentTimeMillis() - since.toMillis();
+    }
+
+    @Command(
+            name = "show",
+            description = {
+                "Prints entries of the audit log, the oldest first.",
+                "Entries with the source `mount` are the word of a mount."
+            })
+    static final class Show implements Callable<Integer> {
+        private static final String COLUMNS = "%-20s  %-16s  %-6s  %-6s  %-14s  %-7s  %s";
+
+        /** Pauses of 100 ms between two questions for new entries. */
+        private static final int FOLLOW_PAUSES = 5;
+
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(
+                names = "--user",
+                paramLabel = "NAME",
+                description = "Only entries of this person, host or uid.")
+        String user = "";
+
+        @Option(
+                names = "--path",
+                paramLabel = "PATH",
+                description =
+                        "Only this path and all below it, as /DIRECTORY or VOLUME:/DIRECTORY.")
+        String path = "";
+
+        @Option(
+                names = "--since",
+                paramLabel = "TIME",
+                converter = UnitOptions.Time.class,
+                description = "Only entries of this last time, as 30m, 2h or 7d.")
+        @Nullable Duration since;
+
+        @Option(names = "--follow", description = "Go on with new entries until interrupted.")
+        boolean follow;
+
+        @Option(names = "--json", description = "Print one JSON object for each entry, one a line.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            if (!path.isEmpty() && !path.startsWith("/") && !path.contains(":/")) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "--path is a path within a volume: /DIRECTORY or VOLUME:/DIRECTORY");
+            }
+            var request =
+                    AuditReadRequest.newBuilder()
+                            .setUser(user)
+                            .setPath(path)
+                            .setSinceMs(sinceMs(since));
+            Function<? super AuditLine, String> format =
+                    json ? JsonOutput.lines() : (AuditLine line) -> text(line);
+            try (var server = admin.connect()) {
+                AuditReadReply reply = server.readAudit(request.build());
+                if (!json) {
+                    System.out.println(
+                            COLUMNS.formatted(
+                                    "TIME", "WHO", "UID", "SOURCE", "ACTION", "RESULT", "WHAT"));
+                }
+                while (true) {
+                    reply.getEventsList()
+                            .forEach(
+                                    event -> System.out.println(format.apply(AuditLine.of(event))));
+                    // After an error of the output nobody reads on, as in `audit show | head`.
+                    if ((reply.getEnd() && !follow) || System.out.checkError()) {
+                        return ExitCode.OK;
+                    }
+                    for (int i = 0; reply.getEnd() && i < FOLLOW_PAUSES; i++) {
+                        AdminConnection.pause();
+                    }
+                    reply = server.readAudit(request.setCursor(reply.getCursor()).build());
+                }
+            }
+        }
+
+        private static String text(AuditLine line) {
+            String what =
+                    Stream.of(
+                                    line.path(),
+                                    line.target().isEmpty() ? "" : "-> " + line.target(),
+                                    line.detail(),
+                                    line.count() == 1 ? "" : "(" + line.count() + " times)")
+                            .filter(part -> !part.isEmpty())
+                            .collect(Collectors.joining(" "));
+            return Printable.of(
+                            COLUMNS.formatted(
+                                    line.time(),
+                                    line.who(),
+                                    line.uid() == null ? "-" : line.uid(),
+                                    line.source(),
+                                    line.action(),
+                                    line.result(),
+                                    what))
+                    .stripTrailing();
+        }
+    }
+
+    @Command(
+            name = "verify",
+            description = {
+                "Finds entries that were changed, removed or cut off, and restores of the metadata.",
+                "Ends with exit code 8 if there is a finding."
+            })
+    static final class Verify implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(
+                names = "--since",
+                paramLabel = "TIME",
+                converter = UnitOptions.Time.class,
+                description = "Leave out findings in records that are older, as 2h or 7d.")
+        @Nullable Duration since;
+
+        @Override
+        public Integer call() throws Exception {
+            var request = AuditVerifyRequest.newBuilder().setSinceMs(sinceMs(since));
+            long entries = 0;
+            long findings = 0;
+            long oldestMs = System.currentTimeMillis();
+            try (var server = admin.connect()) {
+                AuditVerifyReply reply;
+                do {
+                    reply = server.verifyAudit(request.build());
+                    reply.getFindingsList()
+                            .forEach(finding -> System.out.println(Printable.of(finding)));
+                    findings += reply.getFindingsCount();
+                    entries += reply.getEntries();
+                    oldestMs =
+                            reply.getOldestMs() == 0
+                                    ? oldestMs
+                                    : Math.min(oldestMs, reply.getOldestMs());
+                    request.setCursor(reply.getCursor());
+                } while (reply.hasCursor());
+            }
+            System.out.printf(
+                    "%s since %s: %s%n",
+                    Plural.of(entries, "entry", "entries"),
+                    AuditLine.time(oldestMs),
+                    findings == 0 ? "intact" : Plural.of(findings, "finding"));
+            return findings == 0 ? ExitCode.OK : ExitCode.UNHEALTHY;
+        }
+    }
+}

@@ -1,0 +1,111 @@
+package org.keelfs.client.activity;
+
+import com.google.protobuf.ByteString;
+import java.util.ArrayDeque;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
+import org.keelfs.wire.proto.AuditProto.AccessBatch;
+import org.keelfs.wire.proto.AuditProto.AccessKind;
+import org.keelfs.wire.proto.AuditProto.AccessValue;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
+
+/**
+ * The opens and refusals of a mount, until the metadata server has them for its audit log. Equal
+ * events are merged. A user with too many events gets them counted, and leaves room for the other
+ * users. Thread-safe.
+ */
+public final class AccessLog {
+    /** Room between two renewals, in events without a name. A batch then has about 130 kB. */
+    private static final int ROOM = 7_168;
+
+    /** Above this use of the room, only users with few events get more. */
+    private static final int COMMON_ROOM = 6_144;
+
+    private static final int FEW_EVENTS = 64;
+
+    /** Bytes of a name that weigh as much as an event. */
+    private static final int EVENT_BYTES = 16;
+
+    /** Above this many kinds of counts, further users are counted together. */
+    private static final int COUNTS_MAX = 512;
+
+    /** One batch may be on its way when the session closes. */
+    private static final int BATCHES_MAX = 2;
+
+    /**
+     * @param inode 0: the events are only counted
+     */
+    private record Access(AccessKind kind, int uid, long inode, @Nullable Name name, int errno) {}
+
+    private final Map<Access, Integer> listed = new LinkedHashMap<>();
+    private final Map<Access, Integer> counted = new LinkedHashMap<>();
+    private final Map<Integer, Integer> usedByUser = new HashMap<>();
+    private final ArrayDeque<AccessBatch> unanswered = new ArrayDeque<>();
+    private int used;
+    private long lastNumber;
+
+    /**
+     * @param name not null: the inode is the directory of this name
+     */
+    synchronized void add(AccessKind kind, int uid, InodeId inode, @Nullable Name name, int errno) {
+        var access = new Access(kind, uid, inode.value(), name, errno);
+        if (listed.computeIfPresent(access, (_, count) -> count + 1) != null) {
+            return;
+        }
+        int weight = 1 + (name == null ? 0 : name.length() / EVENT_BYTES);
+        if (used + weight <= (usedByUser.getOrDefault(uid, 0) < FEW_EVENTS ? ROOM : COMMON_ROOM)) {
+            listed.put(access, 1);
+            used += weight;
+            usedByUser.merge(uid, weight, Integer::sum);
+        } else {
+            counted.merge(
+                    new Access(
+                            kind,
+                            counted.size() < COUNTS_MAX ? uid : SessionRights.NOBODY,
+                            0,
+                            null,
+                            errno),
+                    1,
+                    Integer::sum);
+        }
+    }
+
+    /** Adds the events that the server has not confirmed. */
+    public synchronized MountReport addTo(MountReport report) {
+        if (!listed.isEmpty() && unanswered.size() < BATCHES_MAX) {
+            var batch = AccessBatch.newBuilder().setNumber(++lastNumber);
+            listed.forEach((access, count) -> batch.addAccesses(encode(access, count)));
+            counted.forEach((access, count) -> batch.addAccesses(encode(access, count)));
+            unanswered.add(batch.build());
+            listed.clear();
+            counted.clear();
+            usedByUser.clear();
+            used = 0;
+        }
+        return report.toBuilder().addAllAccesses(unanswered).build();
+    }
+
+    private static AccessValue encode(Access access, int count) {
+        Name name = access.name();
+        return AccessValue.newBuilder()
+                .setKind(access.kind())
+                .setUid(access.uid())
+                .setInode(access.inode())
+                .setName(name == null ? ByteString.EMPTY : ByteString.copyFrom(name.bytes()))
+                .setErrno(access.errno())
+                .setRepeats(count - 1)
+                .build();
+    }
+
+    /** The server has answered the renewal with this report. */
+    public synchronized void onReported(MountReport report) {
+        for (AccessBatch answered : report.getAccessesList()) {
+            unanswered.removeIf(batch -> batch.getNumber() == answered.getNumber());
+        }
+    }
+}
