@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.HostStatus;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleRequest;
@@ -56,6 +57,25 @@ public record PeopleReport(Function<ListPeopleRequest, ListPeopleReply> server) 
      * @param role reader, writer, root, or none after a restore has lost its rights
      */
     public record ListedHost(String name, String role, String uids, String gids) {}
+
+    /** The order in the words of the command line, without its secrets. */
+    public static String describe(ChangePeopleRequest request) {
+        var words = new ArrayList<String>();
+        words.add(request.getAction().name().toLowerCase(Locale.ROOT).replace('_', ' '));
+        words.addAll(List.of(request.getGroup(), request.getName(), request.getVolume()));
+        request.getSlotsList().forEach(slot -> words.add(slot.getVolume()));
+        if (request.hasRole()) {
+            words.add(RightsCodec.decode(request.getRole()).name().toLowerCase(Locale.ROOT));
+        }
+        if (request.getUidsCount() > 0) {
+            words.add("uids " + RightsCodec.decode(request.getUidsList()));
+        }
+        if (request.getGidsCount() > 0) {
+            words.add("gids " + RightsCodec.decode(request.getGidsList()));
+        }
+        words.removeIf(String::isEmpty);
+        return String.join(" ", words);
+    }
 
     public List<ListedUser> users() {
         return all(PeopleList.LIST_USERS, ListPeopleReply::getUsersList)

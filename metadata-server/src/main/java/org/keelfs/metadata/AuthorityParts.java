@@ -57,7 +57,7 @@ final class AuthorityParts implements AutoCloseable {
     private final ThreadFactory threads = Thread.ofVirtual().name("keelfs-authority-", 0).factory();
 
     /** The services of the present term. */
-    private record Leading(IssuedCertificates issued, JoinPort.Admission joins) {}
+    private record Leading(IssuedCertificates issued, JoinPort.JoinHandlers joins) {}
 
     /** Reads the key of the authority. Starts nothing. */
     AuthorityParts(MetadataConfig config, RpcTransport transport) throws IOException {
@@ -131,7 +131,7 @@ final class AuthorityParts implements AutoCloseable {
         var term =
                 new Leading(
                         issued,
-                        new JoinPort.Admission(
+                        new JoinPort.JoinHandlers(
                                 new JoinService(
                                         issued, ready, transport::isRevoked, Clock.SYSTEM, alerts),
                                 new LoginService(issued, ready, Clock.SYSTEM, audit)));
@@ -139,7 +139,7 @@ final class AuthorityParts implements AutoCloseable {
         return () -> leading.compareAndSet(term, null);
     }
 
-    private JoinPort.@Nullable Admission joins() {
+    private JoinPort.@Nullable JoinHandlers joins() {
         Leading term = leading.get();
         return term == null ? null : term.joins;
     }

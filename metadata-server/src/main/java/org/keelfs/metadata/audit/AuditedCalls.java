@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditTexts;
 import org.keelfs.base.Errno;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.metadata.people.ChangePeopleCommand;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcPeer;
@@ -178,7 +178,7 @@ public final class AuditedCalls {
                 }
             } else if (asked instanceof ChangePeopleRequest change) {
                 event.setAction(CallTexts.word(change.getAction().name()));
-                detail = ChangePeopleCommand.describe(change);
+                detail = PeopleReport.describe(change);
             } else if (asked instanceof CloseSessionRequest close) {
                 event.setSession(close.getSession());
                 detail = "";

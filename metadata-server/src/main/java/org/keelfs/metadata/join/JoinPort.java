@@ -27,11 +27,11 @@ public final class JoinPort implements AutoCloseable {
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final OpenPort port;
     private final Supplier<FindLeaderReply> group;
-    private final Supplier<@Nullable Admission> service;
+    private final Supplier<@Nullable JoinHandlers> service;
     private final Supplier<TlsIdentity> identity;
 
     /** The services of a term. */
-    public record Admission(JoinService hosts, LoginService people) {}
+    public record JoinHandlers(JoinService hosts, LoginService people) {}
 
     /**
      * Starts to listen.
@@ -44,7 +44,7 @@ public final class JoinPort implements AutoCloseable {
     public JoinPort(
             InetSocketAddress address,
             Supplier<FindLeaderReply> group,
-            Supplier<@Nullable Admission> service,
+            Supplier<@Nullable JoinHandlers> service,
             Supplier<TlsIdentity> identity,
             Executor threads)
             throws IOException {
@@ -74,7 +74,7 @@ public final class JoinPort implements AutoCloseable {
 
     private JoinReply answer(JoinRequest request, String from) {
         FindLeaderReply view = group.get();
-        Admission leading = view.getIncarnation() == 0 ? null : service.get();
+        JoinHandlers leading = view.getIncarnation() == 0 ? null : service.get();
         var reply = JoinReply.newBuilder();
         if (leading == null) {
             reply.setRetry(true);

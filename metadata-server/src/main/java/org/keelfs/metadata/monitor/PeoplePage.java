@@ -12,7 +12,6 @@ import org.keelfs.base.Futures;
 import org.keelfs.crypto.LoginSecret;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.LoginToken;
-import org.keelfs.metadata.people.ChangePeopleCommand;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.port.WebCall;
 import org.keelfs.report.PeopleReport;
@@ -91,7 +90,7 @@ final class PeoplePage {
             if (reply.getErrno() != 0) {
                 throw new IllegalArgumentException(reply.getMessage());
             }
-            String done = ChangePeopleCommand.describe(request);
+            String done = PeopleReport.describe(request);
             onDone.accept(done);
             String text = "Done: " + done + ".";
             if (request.hasToken()) {

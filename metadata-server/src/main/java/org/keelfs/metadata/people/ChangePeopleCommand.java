@@ -1,9 +1,6 @@
 package org.keelfs.metadata.people;
 
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.List;
-import java.util.Locale;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -13,7 +10,6 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.Tables;
-import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**
@@ -24,25 +20,6 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
  */
 public record ChangePeopleCommand(ChangePeopleRequest request, @Nullable String account, long nowMs)
         implements MetadataCommand<Boolean> {
-    /** The order in the words of the command line, without its secrets. */
-    public static String describe(ChangePeopleRequest request) {
-        var words = new ArrayList<String>();
-        words.add(request.getAction().name().toLowerCase(Locale.ROOT).replace('_', ' '));
-        words.addAll(List.of(request.getGroup(), request.getName(), request.getVolume()));
-        request.getSlotsList().forEach(slot -> words.add(slot.getVolume()));
-        if (request.hasRole()) {
-            words.add(RightsCodec.decode(request.getRole()).name().toLowerCase(Locale.ROOT));
-        }
-        if (request.getUidsCount() > 0) {
-            words.add("uids " + RightsCodec.decode(request.getUidsList()));
-        }
-        if (request.getGidsCount() > 0) {
-            words.add("gids " + RightsCodec.decode(request.getGidsList()));
-        }
-        words.removeIf(String::isEmpty);
-        return String.join(" ", words);
-    }
-
     /** The rights of a host. EINVAL unless its role and its ids fit together. */
     public static SessionRights hostRights(VolumeRole role, IdRanges uids, IdRanges gids) {
         if (role == VolumeRole.ROOT) {

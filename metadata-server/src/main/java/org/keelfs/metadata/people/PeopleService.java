@@ -17,6 +17,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
@@ -177,7 +178,7 @@ public final class PeopleService {
 
     /** Returns the number of sessions that end. */
     private int onChanged(ChangePeopleRequest request) {
-        LOG.info("Done: {}", Printable.of(ChangePeopleCommand.describe(request)));
+        LOG.info("Done: {}", Printable.of(PeopleReport.describe(request)));
         int ended =
                 evictLost(request.getAction() == PeopleAction.USER_PASSWD ? request.getName() : "");
         if (Set.of(PeopleAction.USER_DISABLE, PeopleAction.USER_PASSWD, PeopleAction.USER_REMOVE)
