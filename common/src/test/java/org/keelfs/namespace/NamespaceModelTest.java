@@ -1,6 +1,7 @@
 package org.keelfs.namespace;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -100,6 +101,18 @@ class NamespaceModelTest {
             for (EntryRow e : tables.entriesAfter(row.id(), 0, Integer.MAX_VALUE)) {
                 entries.put(e.name().toString(), e.inode().value());
                 assertEquals(e, tables.entry(row.id(), e.name()));
+                assertEquals(e, tables.entryAt(row.id(), e.position()));
+                assertTrue(
+                        tables.links(e.inode(), Integer.MAX_VALUE)
+                                .contains(new LinkRow(row.id(), e.position())));
+            }
+            for (LinkRow link : tables.links(row.id(), Integer.MAX_VALUE)) {
+                if (a.linkCount() > 0) {
+                    assertEquals(
+                            row.id(), tables.entryAt(link.directory(), link.position()).inode());
+                } else {
+                    assertEquals(0, link.position(), "an orphan");
+                }
             }
             Map<String, String> xattrs = new TreeMap<>();
             int bytes = 0;

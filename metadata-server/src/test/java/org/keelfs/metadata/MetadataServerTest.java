@@ -222,8 +222,9 @@ class MetadataServerTest {
     /** Two hosts cloned from one image: each would throw the other out, for ever. */
     @Test
     void aMountThatLivesIsNotReplacedByACopy() throws Exception {
-        var copy = server.mount("copy");
-        System.arraycopy(a.mountId, 0, copy.mountId, 0, a.mountId.length);
+        var copy =
+                server
+                .new Mount("a", "main", server.authority().issue("a", Role.CLIENT, List.of()));
         assertEquals(Errno.EEXIST.number(), copy.tryOpen().getErrno());
         a.renew(false);
         a.client.close();

@@ -327,11 +327,16 @@ final class TestServer implements AutoCloseable {
         long lockSequence;
 
         Mount(String name, String volume) throws IOException {
+            this(name, volume, authority.issue(name, Role.CLIENT, List.of()));
+            open();
+        }
+
+        /** A mount without a session yet. */
+        Mount(String name, String volume, TlsIdentity identity) throws IOException {
             this.volume = volume;
             byte[] bytes = name.getBytes(java.nio.charset.StandardCharsets.UTF_8);
             System.arraycopy(bytes, 0, mountId, 0, Math.min(16, bytes.length));
-            client = connect(name, Role.CLIENT, this::onRequest);
-            open();
+            client = connect(identity, this::onRequest);
         }
 
         private void onRequest(RpcRequest request) {

@@ -178,7 +178,7 @@ class RunningNodeTest {
         var run = new SectorRun(0, 1);
         cluster.ask(write(0, 1, 1, TestSectors.of(1, 1)));
         UnaryOperator<Capability> reader =
-                c -> c.toBuilder().setRights(CapabilityRights.READ).build();
+                c -> c.toBuilder().setRights(CapabilityRights.READ).setEpoch(EPOCH).build();
         var refused = List.of(new SectorAnswer.CapabilityRefused(false));
         for (RegisterRequest request :
                 List.of(

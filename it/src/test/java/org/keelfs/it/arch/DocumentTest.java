@@ -115,6 +115,23 @@ final class DocumentTest {
     }
 
     @Test
+    void theSecurityPageNamesTestsThatExist() {
+        eachMatch(
+                Pattern.compile("`(\\w+Test\\.\\w+)`"),
+                "docs/SECURITY.md"::equals,
+                (_, test) -> testExists(test.split("\\.", 2)));
+    }
+
+    private static boolean testExists(String[] classAndMethod) {
+        return FILES.entrySet().stream()
+                .anyMatch(
+                        file ->
+                                file.getKey().endsWith("/" + classAndMethod[0] + ".java")
+                                        && file.getValue()
+                                                .contains("void " + classAndMethod[1] + "("));
+    }
+
+    @Test
     void sectionsThatAreCitedExist() {
         String design = FILES.getOrDefault("docs/DESIGN.md", "");
         eachMatch(SECTION, _ -> true, (_, title) -> design.contains("\n## " + title + "\n"));

@@ -3,11 +3,8 @@ package org.keelfs.metadata.service;
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import java.util.List;
-import java.util.Map;
-import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -21,7 +18,6 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
-import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceReads;
@@ -383,8 +379,7 @@ public final class ReadService {
     /** Grants the leases that the session held before the restart. */
     void reclaim(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
         leases.requireRoom();
-        Predicate<ReclaimedLease> isOwn =
-                session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
+        Predicate<ReclaimedLease> isOwn = gate.reclaimable(session, request);
         var reply = ReclaimLeasesReply.newBuilder();
         for (ReclaimedLease held : request.getLeasesList()) {
             var id = new InodeId(held.getInode());
@@ -393,37 +388,6 @@ public final class ReadService {
             reply.addGenerations(lease == null ? 0 : lease.generation());
         }
         rpc.reply(reply.build());
-    }
-
-    /**
-     * A session must get no lease in another volume. In a cluster with one volume all numbers that
-     * were drawn belong to this volume, so no inode is read while all mounts wait.
-     */
-    private Predicate<ReclaimedLease> ownInodes(Session session) {
-        if (log.read(tables -> tables.volumes().size()) > 1) {
-            return held -> exists(session, new InodeId(held.getInode()));
-        }
-        long last = log.read(tables -> tables.counter(Counter.INODE));
-        return held -> Long.compareUnsigned(held.getInode(), last) <= 0;
-    }
-
-    /**
-     * The server cannot know what a session held before. So the session gets what it could get
-     * anew.
-     */
-    private Predicate<ReclaimedLease> allowedLeases(Session session, ReclaimLeasesRequest request) {
-        Map<Boolean, List<InodeId>> asked =
-                request.getLeasesList().stream()
-                        .collect(
-                                Collectors.partitioningBy(
-                                        ReclaimedLease::getWrite,
-                                        Collectors.mapping(
-                                                held -> new InodeId(held.getInode()),
-                                                Collectors.toList())));
-        Set<InodeId> read = gate.allowed(session, asked.getOrDefault(false, List.of()), Use.STAT);
-        Set<InodeId> written =
-                gate.allowed(session, asked.getOrDefault(true, List.of()), Use.WRITE);
-        return held -> (held.getWrite() ? written : read).contains(new InodeId(held.getInode()));
     }
 
     // ---- READ_DIRECTORY ----

@@ -3,7 +3,10 @@ package org.keelfs.metadata.service;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.lease.LeaseMode;
@@ -14,6 +17,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.CommandGate;
+import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
@@ -22,6 +26,8 @@ import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.namespace.SessionPermissions.Use;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
 
 /**
  * Checks the calls of sessions against their rights (DESIGN, "Rights"), and tells the audit log of
@@ -121,5 +127,40 @@ public final class SessionGate {
                                 return commands;
                             });
         }
+    }
+
+    /** Tells which leases of a request the session gets back after a restart of the server. */
+    Predicate<ReclaimedLease> reclaimable(Session session, ReclaimLeasesRequest request) {
+        return session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
+    }
+
+    /**
+     * A session must get no lease in another volume. In a cluster with one volume all numbers that
+     * were drawn belong to this volume, so no inode is read while all mounts wait.
+     */
+    private Predicate<ReclaimedLease> ownInodes(Session session) {
+        if (log.read(tables -> tables.volumes().size()) > 1) {
+            return held -> refusal(session, new InodeId(held.getInode()), Use.STAT) == null;
+        }
+        long last = log.read(tables -> tables.counter(Counter.INODE));
+        return held -> Long.compareUnsigned(held.getInode(), last) <= 0;
+    }
+
+    /**
+     * The server cannot know what a session held before. So the session gets what it could get
+     * anew.
+     */
+    private Predicate<ReclaimedLease> allowedLeases(Session session, ReclaimLeasesRequest request) {
+        Map<Boolean, List<InodeId>> asked =
+                request.getLeasesList().stream()
+                        .collect(
+                                Collectors.partitioningBy(
+                                        ReclaimedLease::getWrite,
+                                        Collectors.mapping(
+                                                held -> new InodeId(held.getInode()),
+                                                Collectors.toList())));
+        Set<InodeId> read = allowed(session, asked.getOrDefault(false, List.of()), Use.STAT);
+        Set<InodeId> written = allowed(session, asked.getOrDefault(true, List.of()), Use.WRITE);
+        return held -> (held.getWrite() ? written : read).contains(new InodeId(held.getInode()));
     }
 }

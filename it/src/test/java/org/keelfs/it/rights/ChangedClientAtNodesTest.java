@@ -1,0 +1,227 @@
+package org.keelfs.it.rights;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.Timestamp;
+import org.keelfs.register.Digest;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.ValueRun;
+import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.proto.MetadataProto;
+import org.keelfs.wire.proto.MetadataProto.CloneCommandValue;
+import org.keelfs.wire.proto.MetadataProto.Layout;
+
+/** A changed client with the role writer takes its capabilities to real storage nodes. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class ChangedClientAtNodesTest {
+    private static final Duration SHELL = Duration.ofSeconds(60);
+    private static final SectorRun FIRST = new SectorRun(0, 1);
+    private static final List<SectorAnswer> REFUSED =
+            Collections.nCopies(3, new SectorAnswer.CapabilityRefused(false));
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    @AutoClose private Cluster cluster;
+
+    @BeforeAll
+    void start() {
+        cluster = Cluster.builder().start(directory.resolve("run"));
+        cluster.keelfs(
+                        "pki",
+                        "issue",
+                        "attacker=client",
+                        "--pki",
+                        cluster.directory().resolve("pki").toString())
+                .orThrow();
+        cluster.admin("host", "set", "attacker", "--role", "writer", "--uids", "" + RawSession.UID)
+                .orThrow();
+    }
+
+    /** Root writes a file. Returns its inode number. */
+    private long file(String name, String mode) {
+        return Long.parseLong(
+                sh("echo first > $0; chmod %s $0; sync $0; stat -c %%i $0"
+                                .formatted(mode)
+                                .replace("$0", name))
+                        .strip());
+    }
+
+    private String sh(String script) {
+        return cluster.shell("set -e; " + script, SHELL).orThrow();
+    }
+
+    /** A new process has no cache. */
+    private String stored(String name) {
+        return cluster.admin("get", name, "-").orThrow();
+    }
+
+    private static RegisterRequest erase(RawSession by, Layout layout, boolean repair) {
+        return new RegisterRequest.Write(
+                new ChunkId(layout.getChunk()),
+                layout.getEpoch(),
+                FIRST,
+                new Timestamp(layout.getEpoch(), 1L << 40, by.id()),
+                null,
+                repair);
+    }
+
+    private static RegisterRequest read(Layout layout, long epoch) {
+        return new RegisterRequest.Read(new ChunkId(layout.getChunk()), epoch, FIRST);
+    }
+
+    private static List<Timestamp> versions(List<SectorAnswer> answers) {
+        return answers.stream()
+                .flatMap(
+                        answer ->
+                                answer
+                                                instanceof
+                                                SectorAnswer.Replied(
+                                                        RegisterReply.Values(var values))
+                                        ? values.stream().map(ValueRun::timestamp)
+                                        : Stream.empty())
+                .toList();
+    }
+
+    private static void assertChangesNothing(RawSession attacker, Layout layout) throws Exception {
+        var chunk = new ChunkId(layout.getChunk());
+        long epoch = layout.getEpoch();
+        var hole = List.of(new ValueRun(FIRST, Timestamp.ZERO, null));
+        for (RegisterRequest request :
+                List.of(
+                        erase(attacker, layout, true),
+                        erase(attacker, layout, false),
+                        new RegisterRequest.Promise(chunk, epoch, null),
+                        new RegisterRequest.Stage(chunk, epoch, hole),
+                        new RegisterRequest.Install(chunk, epoch, hole, Digest.EMPTY))) {
+            assertEquals(REFUSED, attacker.send(layout, request), request::toString);
+        }
+    }
+
+    @Test
+    void theRightToReadOverwritesNothing() throws Exception {
+        long inode = file("public", "644");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            assertChangesNothing(attacker, attacker.layout(inode, false, want -> want));
+            Layout fresh =
+                    attacker.layout(inode, false, want -> want.setNewEpoch(true).setChange(true));
+            assertTrue(fresh.getOpen(), "a node has sealed it");
+            assertTrue(versions(attacker.send(fresh, read(fresh, fresh.getEpoch()))).size() >= 2);
+            assertChangesNothing(attacker, fresh);
+        }
+        assertEquals("first\n", stored("public"));
+    }
+
+    @Test
+    void anOldCapabilityReadsNoLaterBytes() throws Exception {
+        long inode = file("later", "644");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, false, want -> want);
+            Timestamp allowed =
+                    versions(attacker.send(layout, read(layout, layout.getEpoch()))).getFirst();
+            attacker.end();
+            sh("chmod 600 later; echo second | dd of=later conv=notrunc,fsync status=none");
+            var chunk = new ChunkId(layout.getChunk());
+            for (long epoch : new long[] {0, layout.getEpoch(), layout.getEpoch() + 1, -1}) {
+                assertEquals(
+                        REFUSED,
+                        attacker.send(layout, new RegisterRequest.Fetch(chunk, epoch, FIRST)));
+                versions(attacker.send(layout, read(layout, epoch)))
+                        .forEach(version -> assertEquals(allowed, version));
+            }
+        }
+    }
+
+    @Test
+    void theOwnerOfACloneDoesNotChangeTheOriginal() throws Exception {
+        long original = file("original", "644");
+        long own =
+                Long.parseLong(
+                        sh("touch own; chown %d own; sync own; stat -c %%i own"
+                                        .formatted(RawSession.UID))
+                                .strip());
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            long chunk = attacker.layout(original, false, want -> want.setFreeze(true)).getChunk();
+            var clone =
+                    CloneCommandValue.newBuilder()
+                            .setSource(original)
+                            .setTarget(own)
+                            .setCount(1)
+                            .setSize(6);
+            assertEquals(
+                    0,
+                    attacker.submit(MetadataProto.Command.newBuilder().setClone(clone)).getErrno());
+            Layout shared = attacker.layout(own, true, want -> want.setNewEpoch(true));
+            assertEquals(chunk, shared.getChunk());
+            assertChangesNothing(attacker, shared);
+        }
+        assertEquals("first\n", stored("original"));
+    }
+
+    @Test
+    void aFormerWriterDoesNotChangeALaterClone() throws Exception {
+        long inode = file("common", "666");
+        sh("head -c 64M /dev/zero | tr '\\0' x >> common; sync common");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout = attacker.layout(inode, true, want -> want.setChange(true));
+            assertTrue(layout.getWritable() && layout.getOpen(), "it goes on in the epoch of root");
+            attacker.handOvers = List.of(layout.getBefore());
+            sh("cp common copy; sync copy");
+            long copy = Long.parseLong(sh("stat -c %i copy").strip());
+            attacker.handOvers = List.of();
+            long accepted =
+                    attacker.send(layout, erase(attacker, layout, false)).stream()
+                            .filter(
+                                    answer ->
+                                            answer
+                                                    instanceof
+                                                    SectorAnswer.Replied(RegisterReply.Stored _))
+                            .count();
+            assertTrue(accepted < 2, "a majority has a later epoch");
+            assertEquals(
+                    layout.getChunk(),
+                    attacker.layout(copy, false, want -> want).getChunk(),
+                    "cp has cloned");
+        }
+        assertTrue(stored("copy").startsWith("first\n"));
+    }
+
+    @Test
+    void nodesSealForAReaderWhileANodeIsDeadAndHealingIsPaused() throws Exception {
+        cluster.admin("heal", "pause").orThrow();
+        cluster.kill9("node2");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            for (String inode :
+                    sh("mkdir new; for i in $(seq 20); do echo $i > new/$i; done; sync new/*; stat -c %i new/*")
+                            .lines()
+                            .toList()) {
+                Layout layout = attacker.layout(Long.parseLong(inode), false, want -> want);
+                assertTrue(layout.getOpen() && layout.getReadOnly());
+                assertEquals(
+                        2, versions(attacker.send(layout, read(layout, layout.getEpoch()))).size());
+            }
+        } finally {
+            cluster.up();
+            cluster.admin("heal", "resume").orThrow();
+        }
+    }
+}

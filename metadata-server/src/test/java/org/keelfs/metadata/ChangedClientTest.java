@@ -1,0 +1,272 @@
+package org.keelfs.metadata;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.keelfs.metadata.RawCommands.DIRECTORY;
+import static org.keelfs.metadata.RawCommands.FILE;
+import static org.keelfs.metadata.RawCommands.as;
+import static org.keelfs.metadata.RawCommands.chmod;
+import static org.keelfs.metadata.RawCommands.cloneInto;
+import static org.keelfs.metadata.RawCommands.create;
+import static org.keelfs.metadata.RawCommands.errno;
+import static org.keelfs.metadata.RawCommands.getInode;
+import static org.keelfs.metadata.RawCommands.link;
+import static org.keelfs.metadata.RawCommands.list;
+import static org.keelfs.metadata.RawCommands.make;
+import static org.keelfs.metadata.RawCommands.pin;
+import static org.keelfs.metadata.RawCommands.setXattr;
+import static org.keelfs.metadata.RawCommands.truncate;
+import static org.keelfs.metadata.RawCommands.unlink;
+import static org.keelfs.metadata.RawCommands.writeBack;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.Errno;
+import org.keelfs.model.Caller;
+import org.keelfs.model.IdRanges;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.keelfs.wire.proto.MetadataProto.LeaseMode;
+import org.keelfs.wire.proto.MetadataProto.LockStatus;
+import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.SetAttributesCommandValue;
+import org.keelfs.wire.proto.MetadataProto.SetSharedCommandValue;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+
+/** A client with the role writer skips its own checks, and attacks the files of root. */
+@Timeout(60)
+final class ChangedClientTest {
+    private static final int UID = 1234;
+    private static final Caller USER = new Caller(UID, UID, new int[0]);
+    private static final SessionRights WRITER =
+            new SessionRights(VolumeRole.WRITER, IdRanges.of(UID), IdRanges.of(UID), null);
+    private static final SessionRights READER =
+            new SessionRights(VolumeRole.READER, IdRanges.of(UID), IdRanges.of(UID), null);
+    private static final int EACCES = Errno.EACCES.number();
+    private static final int EPERM = Errno.EPERM.number();
+
+    @TempDir Path directory;
+    @AutoClose private TestServer server;
+    private TestServer.Mount owner;
+    private TestServer.Mount attacker;
+    private long closed;
+    private long hidden;
+    private long secret;
+    private long home;
+
+    @BeforeEach
+    void start() throws IOException {
+        server = new TestServer(directory);
+        owner = server.mount("owner");
+        closed = make(owner, owner.root, "closed", DIRECTORY | 0700, 0, 0);
+        hidden = make(owner, closed, "hidden", FILE | 0666, 0, 0);
+        secret = make(owner, owner.root, "secret", FILE | 0600, 0, 0);
+        home = make(owner, owner.root, "home", DIRECTORY | 0700, UID, UID);
+        attacker = TestPeople.mount(server, "attacker", WRITER);
+    }
+
+    @Test
+    void aClosedDirectoryShowsNothing() {
+        assertEquals(EACCES, list(attacker, closed).getErrno());
+        assertEquals(EACCES, attacker.lookup(closed, "hidden").getErrno());
+        assertEquals(EACCES, attacker.lookup(closed, "absent").getErrno());
+    }
+
+    @Test
+    void theNumberOfAFileInAClosedDirectoryGivesNothing() {
+        assertEquals(EACCES, getInode(attacker, hidden).getErrno());
+        for (LeaseMode mode : List.of(LeaseMode.NONE, LeaseMode.READ, LeaseMode.WRITE)) {
+            assertEquals(EACCES, attacker.acquire(hidden, mode).getErrno());
+        }
+        assertEquals(EACCES, attacker.layout(hidden, 0, false, 0).getErrno());
+        for (var command :
+                List.of(
+                        link(USER, hidden, home, "out"),
+                        pin(hidden, true),
+                        pin(hidden, false),
+                        writeBack(hidden),
+                        truncate(USER, hidden))) {
+            assertEquals(
+                    CommandResult.newBuilder().setErrno(EACCES).build(),
+                    attacker.submit(command).getResults(0));
+        }
+    }
+
+    @Test
+    void aFileOfMode600IsNotReadClonedLinkedLockedOrResized() {
+        long own =
+                attacker.submit(create(USER, home, "own", FILE | 0600))
+                        .getResults(0)
+                        .getInode()
+                        .getInode();
+        assertEquals(0, attacker.acquire(secret, LeaseMode.READ).getErrno(), "stat(2) is allowed");
+        assertEquals(EACCES, attacker.layout(secret, 0, false, 0).getErrno());
+        assertEquals(EACCES, attacker.acquire(secret, LeaseMode.WRITE).getErrno());
+        assertEquals(EACCES, errno(attacker, cloneInto(USER, secret, own)));
+        assertEquals(EACCES, errno(attacker, cloneInto(USER, own, secret)));
+        assertEquals(EPERM, errno(attacker, link(USER, secret, home, "mine")));
+        assertEquals(EACCES, errno(attacker, truncate(USER, secret)));
+        assertEquals(EACCES, errno(attacker, writeBack(secret)));
+        assertEquals(LockStatus.LOCK_TOO_MANY, attacker.lock(secret, false));
+        assertEquals(LockStatus.LOCK_DONE, owner.lock(secret, false));
+    }
+
+    @Test
+    void aCallerOutsideOfItsIdsIsRefused() {
+        for (Caller claimed :
+                List.of(
+                        Caller.ROOT,
+                        new Caller(UID, UID, new int[0], -1),
+                        new Caller(UID + 1, UID, new int[0]),
+                        new Caller(UID, 0, new int[0]),
+                        new Caller(UID, UID, new int[] {0}))) {
+            assertEquals(
+                    EPERM,
+                    errno(attacker, create(claimed, home, "f", FILE | 04755)),
+                    claimed::toString);
+        }
+        assertEquals(0, errno(attacker, create(USER, home, "f", FILE | 04755)));
+    }
+
+    @Test
+    void itMakesNoDeviceAndGivesNoFileCapabilities() {
+        long own =
+                attacker.submit(create(USER, home, "own", FILE | 0700))
+                        .getResults(0)
+                        .getInode()
+                        .getInode();
+        var device = create(USER, home, "disk", 0060666);
+        device.getCreateBuilder().setRdev(0x800);
+        assertEquals(EPERM, errno(attacker, device));
+        assertEquals(
+                EPERM, errno(attacker, setXattr(USER, own, "security.capability", new byte[20])));
+        assertEquals(
+                EPERM,
+                errno(
+                        attacker,
+                        as(USER).setSetAttributes(
+                                        SetAttributesCommandValue.newBuilder()
+                                                .setInode(own)
+                                                .setUid(0))));
+    }
+
+    @Test
+    void theAttributesOfAFileThatItCannotReadStayHidden() {
+        for (String name : List.of("user.note", "trusted.note")) {
+            assertEquals(0, errno(owner, setXattr(Caller.ROOT, secret, name, new byte[] {1})));
+        }
+        assertEquals(List.of(), getInode(attacker, secret).getXattrsList());
+        assertEquals(List.of(), attacker.lookup(attacker.root, "secret").getXattrsList());
+        list(attacker, attacker.root)
+                .getEntriesList()
+                .forEach(entry -> assertEquals(List.of(), entry.getXattrsList()));
+    }
+
+    @Test
+    void aRefusedCommandRecallsNoLease() throws Exception {
+        owner.acquire(hidden, LeaseMode.WRITE);
+        assertEquals(EACCES, errno(attacker, truncate(USER, hidden)));
+        assertNull(owner.recalls.poll(200, TimeUnit.MILLISECONDS));
+    }
+
+    @Test
+    void aChmodDuringTheWaitForALeaseCounts() throws Exception {
+        long file = make(owner, owner.root, "open", FILE | 0666, 0, 0);
+        owner.acquire(file, LeaseMode.WRITE);
+        var waiting = attacker.acquireAsync(file, LeaseMode.WRITE);
+        Recall recall = owner.recalled();
+        assertEquals(0, errno(owner, chmod(Caller.ROOT, file, 0600)));
+        owner.giveBack(recall);
+        assertEquals(EACCES, waiting.join().getErrno());
+        assertEquals(EACCES, attacker.layout(file, 0, true, 0).getErrno());
+        assertEquals(EACCES, errno(attacker, writeBack(file)));
+    }
+
+    @Test
+    void itReclaimsOnlyWhatItCouldGetAnew() throws Exception {
+        server.changed.put("lease-margin-ms", "60000");
+        server.restart();
+        attacker.reconnect();
+        assertFalse(attacker.reclaim(secret));
+        assertFalse(attacker.reclaim(hidden));
+        assertTrue(attacker.reclaim(home));
+    }
+
+    @Test
+    void aReaderChangesNotEvenItsOwnFiles() throws Exception {
+        long own = make(owner, home, "own", FILE | 0600, UID, UID);
+        var reader = TestPeople.mount(server, "reader", READER);
+        int erofs = Errno.EROFS.number();
+        for (var command :
+                List.of(
+                        create(USER, home, "f", FILE),
+                        unlink(USER, home, "own"),
+                        chmod(USER, own, 0),
+                        truncate(USER, own),
+                        writeBack(own))) {
+            assertEquals(erofs, errno(reader, command));
+        }
+        assertEquals(erofs, reader.acquire(own, LeaseMode.WRITE).getErrno());
+        assertEquals(erofs, reader.layout(own, 0, true, 0).getErrno());
+    }
+
+    @Test
+    void anotherCertificateDoesNotEndASessionByCopyingItsMountId() throws IOException {
+        owner.client.close();
+        System.arraycopy(owner.mountId, 0, attacker.mountId, 0, owner.mountId.length);
+        attacker.open();
+        assertEquals(
+                3,
+                TestServer.call(
+                                server.connect("admin", Role.ADMIN),
+                                RpcMethod.STATUS,
+                                StatusRequest.getDefaultInstance(),
+                                StatusReply.parser())
+                        .getSessions());
+    }
+
+    @Test
+    void aSharedDeviceNeedsTheRightToWrite() {
+        long device = make(owner, owner.root, "device", FILE | 0644, 0, 0);
+        assertEquals(
+                0,
+                errno(
+                        owner,
+                        as(Caller.ROOT)
+                                .setSetShared(
+                                        SetSharedCommandValue.newBuilder()
+                                                .setInode(device)
+                                                .setShared(true))));
+        var request =
+                LayoutRequest.newBuilder()
+                        .setSession(attacker.session)
+                        .addWants(LayoutWant.newBuilder().setInode(device).setShared(true))
+                        .build();
+        assertEquals(
+                EACCES,
+                attacker.ask(RpcMethod.LAYOUT, request, LayoutReply.parser())
+                        .getLayouts(0)
+                        .getErrno());
+        assertEquals(0, errno(owner, chmod(Caller.ROOT, device, 0666)));
+        assertTrue(
+                attacker.ask(RpcMethod.LAYOUT, request, LayoutReply.parser())
+                        .getLayouts(0)
+                        .getAbsent());
+    }
+}
