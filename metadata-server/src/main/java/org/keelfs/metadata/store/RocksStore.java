@@ -244,10 +244,8 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                 new ColumnFamilyOptions()
                         .setTableFormatConfig(format)
                         .setWriteBufferSize(budget.memtableBytes() / 2)
-
-                        // Each memtable takes a whole block at once. With the default size the
-                        // empty
-                        // memtables would use up the budget, and every write would start a flush.
+                        // Each memtable takes a whole block at once. Blocks of the default
+                        // size would use up the budget, and each write would start a flush.
                         .setArenaBlockSize(ARENA_BLOCK_BYTES)
                         .setMaxWriteBufferNumber(3)
                         // Without a filter each read of a settled or absent row searches the
