@@ -15,7 +15,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.posix.PosixChecks;
@@ -146,5 +148,58 @@ final class LimitedWorkloadTest {
     sector shared; chmod 666 $devices/shared; echo three | alice keelfs block write shared 0
     chmod 1777 $devices; alice keelfs block snapshot shared copy; sector copy
     """));
+    }
+
+    /** Prefetch and delegation meet files and directories that the user may not read or change. */
+    @ParameterizedTest
+    @CsvSource({"host, 1001", "person, 1"})
+    void guessesFailNoProgramAndAreNoRefusals(String mount, int uid) {
+        assertEquals(
+                "150\n150\n150\n",
+                mounts.run(
+                        """
+    mount=%s; uid=%d; top=guess-$mount; mkdir root/$top
+    for mode in 755 711 777 733; do
+      mkdir -m $mode root/$top/$mode
+      for i in $(seq 100 399); do echo $i >root/$top/$mode/$i; done; chmod 600 root/$top/$mode/*[13579]
+    done
+    as $uid bash -euo pipefail -c 'cd $0
+      for mode in 755 711 777; do (cd $mode; cat $(seq 100 2 398) | wc -l); done
+      ls -l 755 >/dev/null; cp 755/100 777/copy; rm -f 777/*
+      cd 733; rm -f $(seq 100 399); for i in $(seq 100); do echo $i >new$i; done; sync new100' $mount/$top
+    test $(ls root/$top/733 | wc -l) = 100; test -z "$(ls root/$top/777)"
+    # The server's events are in the log within a second.
+    sleep 2; keelfs audit show --path /$top --dir "$RUN" >events
+    grep -q ' server .* ok ' events; if grep -E ' (EACCES|EPERM) ' events >&2; then exit 1; fi
+    """
+                                .formatted(mount, uid)));
+    }
+
+    /** The new server gives the leases back only after its own check. */
+    @Test
+    void writersGoOnThroughARestartOfTheServer() {
+        Cluster cluster = mounts.cluster();
+        mounts.run(
+                """
+    mkdir -m 777 root/restart
+    for who in host:1001 person:1; do
+      mount=${who%:*}; install -m 666 /dev/null root/restart/$mount.shared
+      as ${who#*:} bash -ec 'cd $0/restart; mkdir $0; exec 3>>$0.shared; n=0
+        until [ -e $HOME/stop ]; do n=$((n + 1)); echo $n >$0/$n; echo $n >&3; sleep 0.02; done
+        sync $0.shared; echo $n >$0.count' $mount >$mount-writer.out 2>&1 </dev/null &
+    done
+    until [ -e root/restart/host/1 ] && [ -e root/restart/person/1 ]; do sleep 0.1; done; sleep 1
+    """);
+        cluster.kill9("metadata1");
+        cluster.startServer("metadata1");
+        mounts.run(
+                """
+    mkdir root/restart/after; sync root/restart; sleep 2; touch stop
+    for mount in host person; do
+      until [ -s root/restart/$mount.count ]; do if grep . $mount-writer.out >&2; then exit 1; fi; sleep 0.1; done
+      n=$(cat root/restart/$mount.count)
+      seq $n | cmp - root/restart/$mount.shared; cat root/restart/$mount/* | sort -n | cmp - <(seq $n)
+    done
+    """);
     }
 }
