@@ -59,6 +59,9 @@ final class Dispatch {
     /** COPY_FILE_RANGE answers in 32 bits. This is a multiple of the page size below 2^31. */
     private static final long COPY_BYTES_MAX = 0x7fff_f000L;
 
+    /** The right to search, in the mask of access(2). */
+    private static final int X_OK = 1;
+
     private final FileSystem fs;
     private final KernelCache kernel;
     private final Inspector inspector;
@@ -180,6 +183,10 @@ final class Dispatch {
 
     private int lookup(Exchange x, Call call) {
         InodeId parent = x.inode();
+        if (fs.rights().isPerson() && x.stringAt(0).length > Name.BYTES_MAX) {
+            // EACCES comes before ENAMETOOLONG, and her kernel has checked nothing.
+            fs.access(call, parent, X_OK);
+        }
         Name name = x.nameAt(0);
         try {
             return entry(x, fs.lookup(call, parent, name));
