@@ -83,7 +83,6 @@ final class LimitedWorkloadTest {
                 "checks",
                 """
     for check in %s; do mkdir $check; $HOME/checks $check $check; done
-    for seed in 1 2 3; do mkdir $seed $LOCAL/$seed; $HOME/differ $seed 1500 $LOCAL/$seed $PWD/$seed; done
     """
                         .formatted(String.join(" ", checks)));
     }
@@ -201,5 +200,19 @@ final class LimitedWorkloadTest {
       seq $n | cmp - root/restart/$mount.shared; cat root/restart/$mount/* | sort -n | cmp - <(seq $n)
     done
     """);
+    }
+
+    /**
+     * Not for a person: her kernel finds some errors of a path before the mount can check the
+     * search.
+     */
+    @Test
+    void allKindsOfCallsOfOneUserAnswerAsOnALocalDisk() {
+        asUser(
+                "host",
+                "differ",
+                """
+   for seed in 1 2 3; do mkdir $seed $LOCAL/$seed; $HOME/differ $seed 1500 $LOCAL/$seed $PWD/$seed; done
+   """);
     }
 }
