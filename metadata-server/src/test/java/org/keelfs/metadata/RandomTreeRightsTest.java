@@ -117,10 +117,9 @@ final class RandomTreeRightsTest {
             if (!parent.attributes.isDirectory()) {
                 continue;
             }
-            int mode =
-                    random.nextInt(3) == 0
-                            ? DIRECTORY | random.nextInt(01000) | random.nextInt(01000)
-                            : FILE | (random.nextInt(01000) & random.nextInt(01000));
+            int bits = random.nextInt(01000);
+            int more = random.nextInt(01000);
+            int mode = random.nextInt(3) == 0 ? DIRECTORY | bits | more : FILE | (bits & more);
             long inode =
                     make(
                             root,
