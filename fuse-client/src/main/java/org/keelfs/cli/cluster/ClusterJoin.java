@@ -208,8 +208,8 @@ final class ClusterJoin implements Callable<Integer> {
         if (newServer != null) {
             newServer.install(admitted, invitation.secret());
         }
-        System.err.printf(
-                "this host has joined the cluster %s%n", CertificateAuthority.clusterOf(authority));
+        String cluster = CertificateAuthority.clusterOf(authority);
+        System.err.println(("this host has joined the cluster " + cluster).strip());
         if (newClient) {
             String name = keep(files, reply, reply.getClientCertificate(), clientKey);
             files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));

@@ -63,6 +63,16 @@ final class VolumeSession implements AutoCloseable {
          */
         VolumeSession open(String purpose) throws IOException {
             LoginFiles login = LoginFiles.ofThisUser();
+            if (config == null && dir == null && !login.isLoggedIn()) {
+                Path usual = InstallPaths.of(null).client();
+                if (Files.notExists(usual)) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "you are not logged in, and there is no "
+                                    + usual
+                                    + ": run `keelfs login`, or give --dir");
+                }
+            }
             var settings =
                     config == null && dir == null && login.isLoggedIn()
                             ? ClientSettings.of(login, volume)
