@@ -128,9 +128,11 @@ public final class CommandQueue<P> {
         return lastTouching.getOrDefault(inode, 0L);
     }
 
-    /** The inodes that unanswered commands touch. */
-    public List<InodeId> touched() {
-        return List.copyOf(lastTouching.keySet());
+    /** The unanswered commands, in order. */
+    public List<Item<P>> unanswered() {
+        List<Item<P>> all = new ArrayList<>(inFlight == null ? List.of() : inFlight.items);
+        all.addAll(waiting);
+        return all;
     }
 
     /**
@@ -211,11 +213,7 @@ public final class CommandQueue<P> {
      * order.
      */
     public List<Item<P>> onLost() {
-        List<Item<P>> lost = new ArrayList<>();
-        if (inFlight != null) {
-            lost.addAll(inFlight.items);
-        }
-        lost.addAll(waiting);
+        List<Item<P>> lost = unanswered();
         inFlight = null;
         waiting.clear();
         waitingBytes = 0;

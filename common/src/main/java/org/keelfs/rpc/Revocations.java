@@ -5,6 +5,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 
 /** Revoked certificates: refuses their holders and ends their connections. Thread-safe. */
 final class Revocations {
@@ -18,7 +19,12 @@ final class Revocations {
     /** Why a peer may not connect, or null. */
     @Nullable String refusal(PeerIdentity identity) {
         Long until = revoked.get(identity.commonName());
-        return until != null && identity.issuedMs() <= until ? REASON : null;
+        if (until == null || identity.issuedMs() > until) {
+            return null;
+        }
+        return identity.role() == Role.PERSON
+                ? REASON + ": the user is disabled or removed, or her password was reset"
+                : REASON;
     }
 
     void onUp(Link link) {

@@ -51,7 +51,7 @@ public final class PutCommand implements Callable<Integer> {
     /** Permission bits of the local file, so that a private file stays private. */
     private int mode() throws IOException {
         return file.equals("-")
-                ? 0644
+                ? 0666
                 : (int) Files.getAttribute(Path.of(file), "unix:mode") & 0777;
     }
 

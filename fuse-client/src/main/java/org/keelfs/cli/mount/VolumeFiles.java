@@ -31,7 +31,9 @@ final class VolumeFiles {
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
     private static final int O_WRONLY = 1;
-    private static final int DIRECTORY_MODE = 0755;
+
+    /** The umask or a default ACL takes bits away. */
+    private static final int DIRECTORY_MODE = 0777;
 
     /**
      * Java puts this character in the place of every byte that is not UTF-8. Different names would

@@ -18,6 +18,7 @@ import org.keelfs.base.Clock;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.InodePool;
@@ -70,6 +71,7 @@ public final class MetadataSession implements AutoCloseable {
     private final SessionOpener opener;
     private final RetryPauses pauses = new RetryPauses();
     private final Admission admission = new Admission();
+    private final ThrottledLog errors = new ThrottledLog(LOG::error);
     private final ScheduledExecutorService timer;
     private final Executor blocking;
     private final ReentrantLock opening = new ReentrantLock();
@@ -334,7 +336,7 @@ public final class MetadataSession implements AutoCloseable {
                     noteBusy(e);
                     LOG.debug("SUBMIT: {}, trying again", e.getMessage());
                 } else {
-                    LOG.error("The metadata server does not take commands: {}", e.getMessage());
+                    errors.say("SUBMIT", "The metadata server takes no command: " + e.getMessage());
                 }
             } catch (FsException e) {
                 if (e.errno() == Errno.EINTR) {

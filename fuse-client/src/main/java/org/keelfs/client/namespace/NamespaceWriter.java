@@ -1,10 +1,8 @@
 package org.keelfs.client.namespace;
 
 import java.util.Collection;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -428,7 +426,16 @@ public final class NamespaceWriter {
 
     /** Inodes with changes of which the server has still to hear. */
     public synchronized List<InodeId> unsent() {
-        return queue.touched();
+        return changedBy(queue.unanswered());
+    }
+
+    /** An access time is no data of a program, so its loss is no error. */
+    private static List<InodeId> changedBy(List<CommandQueue.Item<IssuedCommand>> items) {
+        return items.stream()
+                .filter(item -> !item.payload().command().isUnseen())
+                .flatMap(item -> item.touched().stream())
+                .distinct()
+                .toList();
     }
 
     private void await(long number) {
@@ -506,15 +513,14 @@ public final class NamespaceWriter {
             idle = true;
             notifyAll();
         }
-        if (lost.isEmpty()) {
-            return List.of();
+        List<InodeId> inodes = changedBy(lost);
+        if (inodes.isEmpty()) {
+            return inodes;
         }
         LOG.error(
                 "{} lost with the session",
                 Plural.of(lost.size(), "metadata operation is", "metadata operations are"));
-        Set<InodeId> inodes = new LinkedHashSet<>();
-        lost.forEach(item -> inodes.addAll(item.touched()));
-        return List.copyOf(inodes);
+        return inodes;
     }
 
     /** A command that begins now. */

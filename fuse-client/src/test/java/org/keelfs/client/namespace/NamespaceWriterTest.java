@@ -2,6 +2,7 @@ package org.keelfs.client.namespace;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -49,6 +50,7 @@ import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.CommandCodec;
@@ -229,6 +231,21 @@ class NamespaceWriterTest {
         arrives.complete(true);
         var failure = assertThrows(ExecutionException.class, syncing::get);
         assertEquals(Errno.EIO, ((FsException) failure.getCause()).errno());
+    }
+
+    @Test
+    void anAccessTimeIsNeitherUnsavedNorLost() {
+        InodeId read = make("read");
+        assertNotNull(read);
+        writer.drain();
+        var arrives = delayNextSubmit();
+        assertNotNull(
+                writer.tryLocal(
+                        List.of(command(new WriteBackCommand(read, 0, 0, 9, 0, false, 0))),
+                        new AwaitedUse()));
+        assertEquals(List.of(), writer.unsent());
+        assertFalse(writer.onSessionLost().contains(read));
+        arrives.complete(true);
     }
 
     @Test

@@ -93,6 +93,7 @@ final class PeopleTest {
             } finally {
                 asAlice(cluster, "fusermount3 -uz mnt; kill $(cat pid)");
             }
+            assertRefused("disabled", asAlice(cluster, "keelfs whoami"));
             assertRefused("disabled", asAlice(cluster, "echo second-password | keelfs login"));
             Cluster.await(
                     SHELL,
@@ -118,7 +119,7 @@ final class PeopleTest {
     keelfs get /alice/file -
     """;
         assertEquals("hello\n", asAlice(cluster, script.formatted(token)).orThrow());
-        assertEquals("70000\n", cluster.shell("stat -c %u alice/file", SHELL).orThrow());
+        assertEquals("70000 644\n", cluster.shell("stat -c '%u %a' alice/file", SHELL).orThrow());
         assertRefused("permission denied", asAlice(cluster, "echo x | keelfs put - /file"));
     }
 
