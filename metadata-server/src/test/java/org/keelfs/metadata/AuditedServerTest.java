@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -36,6 +37,9 @@ import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 import org.keelfs.wire.proto.MetadataProto.CallerValue;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
@@ -250,5 +254,49 @@ class AuditedServerTest {
     @Test
     void aNodeFindsALogThatWasCutOffWithItsHead() throws IOException {
         assertANodeFindsAForgery(1, "tampering: the audit log was cut off");
+    }
+
+    @Test
+    void aLayoutIsRecordedAlthoughItsSessionClosesBeforeTheAnswer() throws IOException {
+        server.registerNodes(3);
+        var owner = server.mount("owner");
+        long file = owner.create(owner.root, "secret").getInode().getInode();
+        assertTrue(owner.sealed(owner.layout(file, 0, true, 0)));
+        close(owner).join();
+        var thief = server.mount("thief");
+        int granted = 0;
+        for (int i = 0; i < 20; i++) {
+            assertEquals(0, thief.acquire(file, LeaseMode.READ).getErrno());
+            // The answer to a want without a lease waits for the next sync.
+            var wants =
+                    LayoutRequest.newBuilder()
+                            .setSession(thief.session)
+                            .addWants(LayoutWant.newBuilder().setInode(file))
+                            .addWants(LayoutWant.newBuilder().setInode(thief.root));
+            var closed = close(thief);
+            granted +=
+                    thief.askAsync(RpcMethod.LAYOUT, wants.build(), LayoutReply.parser())
+                            .handle(
+                                    (reply, _) ->
+                                            reply != null
+                                                            && reply.getLayouts(0)
+                                                                            .getReplicasCount()
+                                                                    > 0
+                                                    ? 1
+                                                    : 0)
+                            .join();
+            closed.join();
+            thief.open();
+        }
+        assertEquals(
+                granted,
+                Collections.frequency(lines("thief"), "thief null server read ok main:/secret"));
+    }
+
+    private static CompletableFuture<?> close(TestServer.Mount mount) {
+        return mount.askAsync(
+                RpcMethod.CLOSE_SESSION,
+                CloseSessionRequest.newBuilder().setSession(mount.session).build(),
+                CloseSessionReply.parser());
     }
 }

@@ -12,6 +12,7 @@ import org.keelfs.audit.AuditTexts;
 import org.keelfs.base.Errno;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
@@ -110,6 +111,12 @@ public final class AuditedCalls {
         private final RpcRequest rpc;
         private volatile @Nullable Message request;
 
+        /**
+         * Of a layout, when its call began: the session may end before the answer. Confined to the
+         * executor.
+         */
+        private @Nullable Session asker;
+
         WatchedCall(RpcRequest rpc) {
             this.rpc = rpc;
         }
@@ -120,6 +127,8 @@ public final class AuditedCalls {
             M decoded = rpc.decode(parser);
             request = (Message) decoded;
             switch (decoded) {
+                case LayoutRequest r ->
+                        executor.execute(() -> asker = mounts.session(peer(), r.getSession()));
                 case RenewRequest r -> onReport(r.getSession(), r.getReport());
                 case CloseSessionRequest r -> onReport(r.getSession(), r.getReport());
                 default -> {}
@@ -136,7 +145,7 @@ public final class AuditedCalls {
         @Override
         public void reply(MessageLite body, List<PayloadBuffer> payload) {
             if (request instanceof LayoutRequest wants && body instanceof LayoutReply layouts) {
-                executor.execute(() -> mounts.onLayouts(peer(), wants, layouts));
+                executor.execute(() -> mounts.onLayouts(peer(), asker, wants, layouts));
             } else {
                 note((Message) body, "");
             }

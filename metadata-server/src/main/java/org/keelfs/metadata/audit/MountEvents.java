@@ -41,9 +41,14 @@ final class MountEvents {
         this.sessions = sessions;
     }
 
-    /** The first layout of a file gives the session its bytes. */
-    void onLayouts(RpcPeer peer, LayoutRequest request, LayoutReply reply) {
-        Session session = session(peer, request.getSession());
+    /**
+     * The first layout of a file gives the session its bytes.
+     *
+     * @param asker the session when the call began
+     */
+    void onLayouts(
+            RpcPeer peer, @Nullable Session asker, LayoutRequest request, LayoutReply reply) {
+        Session session = asker == null ? session(peer, request.getSession()) : asker;
         if (session == null) {
             return;
         }
@@ -104,7 +109,7 @@ final class MountEvents {
                 access.getName().isEmpty() ? null : Name.of(access.getName().toByteArray()));
     }
 
-    private @Nullable Session session(RpcPeer peer, long id) {
+    @Nullable Session session(RpcPeer peer, long id) {
         Session session = sessions.find(new SessionId(id));
         return session != null && session.subject().equals(peer.subject()) ? session : null;
     }
