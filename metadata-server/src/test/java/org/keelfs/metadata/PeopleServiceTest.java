@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletionException;
 import org.awaitility.Awaitility;
@@ -43,6 +44,9 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditReadReply;
+import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.MetadataProto.InviteReply;
 import org.keelfs.wire.proto.MetadataProto.InviteRequest;
 import org.keelfs.wire.proto.MetadataProto.JoinReply;
@@ -495,5 +499,27 @@ final class PeopleServiceTest {
         }
         assertEquals(count, lists().users().size());
         assertEquals(count, lists().roles().size());
+    }
+
+    private List<String> audited(String user) {
+        return TestServer.call(
+                        admin,
+                        RpcMethod.AUDIT_READ,
+                        AuditReadRequest.newBuilder().setUser(user).build(),
+                        AuditReadReply.parser())
+                .getEventsList()
+                .stream()
+                .map(AuditEvent::getDetail)
+                .toList();
+    }
+
+    @Test
+    void aNewPasswordIsRecordedAlthoughItsLoginFails() throws Exception {
+        ByteString next = secret();
+        var garbled = setting("alice", add("alice").password(), next).setClientKey(secret());
+        assertNotEquals("", send(garbled).getRefused());
+        assertEquals("", send(login("alice", next)).getRefused());
+        assertEquals(
+                2, Collections.frequency(audited("alice"), "sets the password from 127.0.0.1"));
     }
 }

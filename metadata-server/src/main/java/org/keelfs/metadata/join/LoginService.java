@@ -51,8 +51,16 @@ public final class LoginService {
             if (!issued.read(_ -> ready.getAsBoolean())) {
                 return JoinReply.newBuilder().setRetry(true).build();
             }
-            JoinReply reply = admit(request, checkedHash(request, from));
-            audit.onEvent(who, "login", purpose(request) + " from " + from, null);
+            LoginCommand.LoggedIn user = commit(request, checkedHash(request, from));
+            Runnable record =
+                    () -> audit.onEvent(who, "login", purpose(request) + " from " + from, null);
+            if (!request.getLogin().getNewProof().isEmpty()) {
+                // The change holds also if the certificate is refused.
+                record.run();
+                return admit(request, user);
+            }
+            JoinReply reply = admit(request, user);
+            record.run();
             return reply;
         } catch (FsException | IOException e) {
             audit.onEvent(who, "login", "from " + from + ": " + e.getMessage(), Errno.EACCES);
@@ -105,14 +113,16 @@ public final class LoginService {
         return proof.size() == PROOF_BYTES && MessageDigest.isEqual(Accounts.hashOf(proof), hash);
     }
 
-    private JoinReply admit(JoinRequest request, byte[] checked) throws IOException {
+    private LoginCommand.LoggedIn commit(JoinRequest request, byte[] checked) throws IOException {
         int newProofBytes = request.getLogin().getNewProof().size();
         if (newProofBytes != 0 && newProofBytes != PROOF_BYTES) {
             throw new IOException("a proof has " + PROOF_BYTES + " bytes");
         }
+        return issued.commit(new LoginCommand(request.getLogin(), checked, nowMs()));
+    }
+
+    private JoinReply admit(JoinRequest request, LoginCommand.LoggedIn user) throws IOException {
         CertificateAuthority authority = issued.authorityOrThrow();
-        LoginCommand.LoggedIn user =
-                issued.commit(new LoginCommand(request.getLogin(), checked, nowMs()));
         var reply =
                 JoinReply.newBuilder()
                         .setAuthority(IssuedCertificates.encoded(authority.certificate()))
