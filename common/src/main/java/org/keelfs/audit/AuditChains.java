@@ -139,6 +139,11 @@ public record AuditChains(AuditTables rows) {
         return head().getChainsList().stream().map(AuditChainEnds::getLast).toList();
     }
 
+    /** The number of the last record that the main chain has dropped; 0: there is none. */
+    public long lastDropped() {
+        return head().getChains(MAIN).getDropped().getRecord();
+    }
+
     /** The number of the newest record; 0: there is none. */
     public long lastNumber() {
         return lastNumber(head());

@@ -11,6 +11,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -26,10 +27,12 @@ import org.keelfs.model.IdRanges;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.AuditTables;
+import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.AuditProto.AccessValue;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
+import org.keelfs.wire.proto.AuditProto.AuditHead;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
@@ -209,6 +212,14 @@ class AuditedServerTest {
      * The forger writes a new log of this length with valid hashes, while the server is stopped.
      */
     private void assertANodeFindsAForgery(int records, String finding) throws IOException {
+        assertANodeFindsAForgery(records, (_, _) -> {}, finding);
+    }
+
+    /**
+     * @param disguise runs on the emptied log, with the node's mark
+     */
+    private void assertANodeFindsAForgery(
+            int records, BiConsumer<Tables, LogMark> disguise, String finding) throws IOException {
         var mount = server.mount("host");
         mount.create(mount.root, "evidence");
         LogMark mark = server.registerNode("node1", 1, 1, false).getMark();
@@ -221,6 +232,7 @@ class AuditedServerTest {
                                 rows.rowsAfter(0, 0, 1_000, Long.MAX_VALUE)
                                         .forEach(row -> rows.deleteRow(0, row.number()));
                                 rows.putState("head", new byte[0]);
+                                disguise.accept(tables, mark);
                                 for (int i = 0; i < records; i++) {
                                     new AuditChains(rows)
                                             .append(
@@ -298,5 +310,30 @@ class AuditedServerTest {
                 RpcMethod.CLOSE_SESSION,
                 CloseSessionRequest.newBuilder().setSession(mount.session).build(),
                 CloseSessionReply.parser());
+    }
+
+    @Test
+    void aNodeFindsAForgeryThatPretendsARestore() throws IOException {
+        assertANodeFindsAForgery(
+                20,
+                (tables, mark) -> tables.putMarkedPosition(mark.getStart(), Long.MAX_VALUE),
+                "restore: ");
+    }
+
+    @Test
+    void aNodeFindsAForgeryThatPretendsTheSizeLimit() throws IOException {
+        assertANodeFindsAForgery(
+                20,
+                (tables, mark) -> {
+                    var head = AuditHead.newBuilder().setLimitBytes(1L << 30);
+                    mark.getAuditList()
+                            .forEach(
+                                    known ->
+                                            head.addChainsBuilder()
+                                                    .setDropped(known)
+                                                    .setLast(known));
+                    tables.audit().putState("head", head.build().toByteArray());
+                },
+                "witness: ");
     }
 }

@@ -19,6 +19,9 @@ public final class AuditWitnesses {
     /** The newest record when this term began. */
     private final long lastAtStart;
 
+    /** The last record of the main chain that was dropped when this term began. */
+    private final long droppedAtStart;
+
     /** What this term has recorded. All nodes tell of the same gap, and a node may ask for ever. */
     private final Set<String> recorded = new HashSet<>();
 
@@ -26,6 +29,7 @@ public final class AuditWitnesses {
         this.log = log;
         this.clock = clock;
         this.lastAtStart = log.read(tables -> new AuditChains(tables.audit()).lastNumber());
+        this.droppedAtStart = log.read(tables -> new AuditChains(tables.audit()).lastDropped());
     }
 
     /** A node shows a mark of this database. */
@@ -34,6 +38,7 @@ public final class AuditWitnesses {
                 log.read(
                         tables ->
                                 new AuditChains(tables.audit()).contradicted(mark.getAuditList()));
+        long known = mark.getAuditCount() == 0 ? 0 : mark.getAudit(0).getRecord();
         if (number > lastAtStart) {
             note(
                     "cut off",
@@ -46,6 +51,24 @@ public final class AuditWitnesses {
                     "tampering",
                     "the audit log was rewritten or cut off: %s knows another record %d"
                             .formatted(node, number));
+        } else if (known > 0 && known <= droppedAtStart) {
+            note(
+                    "dropped " + node,
+                    "witness",
+                    "%s cannot vouch for the audit log: all records that it knows are gone"
+                            .formatted(node));
+        }
+    }
+
+    /**
+     * A node shows a mark that a restore covers. A forger of the log may have invented the restore.
+     */
+    public void onCoveredMark(LogMark mark, String node) {
+        if (log.read(tables -> new AuditChains(tables.audit()).contradicted(mark.getAuditList()))
+                > 0) {
+            onLaterMark(mark, node);
+        } else {
+            onKnownMark(mark, node);
         }
     }
 

@@ -184,8 +184,9 @@ public final class LogMarks {
             witnesses.onLaterMark(mark, certificate);
             onUnknown(mark, certificate);
         } else if (log.read(tables -> tables.markedPosition(mark.getStart())) != Long.MAX_VALUE) {
-            // The marks that a jump covers belong to a restore, which is on record.
             witnesses.onKnownMark(mark, certificate);
+        } else {
+            witnesses.onCoveredMark(mark, certificate);
         }
         var id = new NodeId(mark.getNode());
         return nodes.node(id) == null ? id : null;
