@@ -109,6 +109,9 @@ public final class RpcTransport implements AutoCloseable {
     /** Whether this process is a storage node or a metadata server. */
     private final boolean serves;
 
+    /** The holder of the first certificate. */
+    private final PeerIdentity self;
+
     private final Revocations revocations = new Revocations();
     private final ThrottledLog peerLog = new ThrottledLog(LOG::warn);
     private final EventLoopGroup group;
@@ -125,7 +128,8 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     RpcTransport(TlsIdentity identity, RpcConfig config, PeerBudgets budgets) throws IOException {
-        Role role = identity.self().role();
+        this.self = identity.self();
+        Role role = self.role();
         this.serves = role == Role.NODE || role == Role.METADATA;
         this.budgets = budgets;
         this.config = config;
@@ -205,6 +209,10 @@ public final class RpcTransport implements AutoCloseable {
      * @throws IOException when the certificate cannot be used; the old one stays then
      */
     public void renew(TlsIdentity identity) throws IOException {
+        // A login replaces the files of running mounts, whose sessions belong to their user.
+        if (self.role() == Role.PERSON && !self.subject().equals(identity.self().subject())) {
+            throw new IOException("another user has logged in");
+        }
         tls = TlsContexts.of(identity);
         certificateUntilMs = identity.certificate().getNotAfter().getTime();
     }

@@ -34,10 +34,12 @@ import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.pki.KeyRequest;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -521,5 +523,16 @@ final class PeopleServiceTest {
         assertEquals("", send(login("alice", next)).getRefused());
         assertEquals(
                 2, Collections.frequency(audited("alice"), "sets the password from 127.0.0.1"));
+    }
+
+    @Test
+    void aRunningMountDoesNotTakeTheLoginOfAnotherUser() throws Exception {
+        User alice = add("alice");
+        TlsIdentity bob = add("bob").identity();
+        try (var transport =
+                new RpcTransport(alice.identity(), RpcConfig.DEFAULT.withEventLoops(1))) {
+            transport.renew(certified(login("alice", alice.password())));
+            assertThrows(IOException.class, () -> transport.renew(bob));
+        }
     }
 }
