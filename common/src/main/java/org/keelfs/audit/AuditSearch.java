@@ -117,7 +117,7 @@ public record AuditSearch(AuditTables rows, AuditReadRequest request) {
             String who = stored.getWho().isEmpty() ? record.getWho() : stored.getWho();
             long timeMs = stored.getTimeMs() == 0 ? record.getTimeMs() : stored.getTimeMs();
             if (timeMs >= request.getSinceMs()
-                    && isOfUser(who, stored)
+                    && (isOfUser(who, stored) || request.getUser().equals(record.getWho()))
                     && (isBelow(stored.getPath()) || isBelow(stored.getTarget()))) {
                 events.add(
                         stored.toBuilder()

@@ -76,7 +76,7 @@ final class HolderUsage {
             long limit = Math.max(COUNT_MIN + 1, FACTOR * usual);
             if (before[kind] < limit && counts[kind] >= limit) {
                 String text =
-                        "%s has %d %s within ten minutes, and had at most %d in the last week: keelfs audit show --user %s --since 10m"
+                        "%s has %d %s within ten minutes, and had at most %d in the last week: keelfs audit show --user '%s' --since 10m"
                                 .formatted(
                                         stamp.who(),
                                         counts[kind],

@@ -535,4 +535,10 @@ final class PeopleServiceTest {
             assertThrows(IOException.class, () -> transport.renew(bob));
         }
     }
+
+    @Test
+    void theHolderThatAnAlertNamesFindsTheFailedLogins() throws Exception {
+        assertNotEquals("", send(login("nobody", secret())).getRefused());
+        assertEquals(1, audited("(strangers)").size());
+    }
 }
