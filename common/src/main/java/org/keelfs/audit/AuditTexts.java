@@ -11,6 +11,9 @@ import org.keelfs.base.Printable;
  * Stateless.
  */
 public final class AuditTexts {
+    /** The detail of an entry that only counts events. */
+    public static final String NOT_LISTED = "too many to list";
+
     /** The limit of a text in audit.proto. */
     private static final int BYTES_MAX = 1_000;
 

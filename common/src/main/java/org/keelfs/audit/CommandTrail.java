@@ -2,6 +2,7 @@ package org.keelfs.audit;
 
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
@@ -136,9 +137,30 @@ public final class CommandTrail {
 
     /** Appends the record, if there are events. */
     public void append(AuditStamp stamp) {
+        if (stamp.diskFull()) {
+            countFailures();
+        }
         if (!events.isEmpty()) {
             new AuditChains(tables.audit()).append(stamp, session.id().value(), events);
         }
+    }
+
+    /** Failures cost their author nothing, and must not use up the reserve of a full disk. */
+    private void countFailures() {
+        var counts = new LinkedHashMap<AuditEvent, Long>();
+        for (AuditEvent event : events) {
+            if (event.getErrno() != 0) {
+                counts.merge(
+                        event(event.getAction())
+                                .setErrno(event.getErrno())
+                                .setDetail(AuditTexts.NOT_LISTED)
+                                .build(),
+                        1L,
+                        Long::sum);
+            }
+        }
+        events.removeIf(event -> event.getErrno() != 0);
+        counts.forEach((kind, count) -> events.add(kind.toBuilder().setRepeats(count - 1).build()));
     }
 
     private static AuditEvent.Builder event(String action) {

@@ -336,4 +336,15 @@ class AuditedServerTest {
                 },
                 "witness: ");
     }
+
+    @Test
+    void failedCommandsAreOnlyCountedOnAFullDisk() throws IOException {
+        server.changed.put("store-reserve-mib", Integer.toString(1 << 30));
+        server.restart();
+        var mount = server.mount("host");
+        mount.submit(
+                TestServer.unlinkCommand(mount.root, "a"),
+                TestServer.unlinkCommand(mount.root, "b"));
+        assertOnce("host", "host null server unlink ENOENT  too many to list");
+    }
 }

@@ -93,7 +93,10 @@ public final class AuditLog implements AuditSink, AutoCloseable {
 
     /** An event without a path. */
     void add(String holder, AuditEvent.Builder event) {
-        queue.add(holder, new Pending(event.setTimeMs(nowMs()).build(), 0, null), true);
+        queue.add(
+                holder,
+                new Pending(event.setTimeMs(nowMs()).build(), 0, null),
+                !onlyCounts || event.getErrno() == 0);
     }
 
     /** Writes an event without a path at once. */

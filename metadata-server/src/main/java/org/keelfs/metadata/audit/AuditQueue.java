@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditChains;
+import org.keelfs.audit.AuditTexts;
 import org.keelfs.metadata.audit.AuditCommand.Pending;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
@@ -17,7 +18,7 @@ import org.keelfs.wire.proto.AuditProto.AuditSource;
  * wait apart, so a flood of one kind hides no other kind. Thread-safe.
  */
 final class AuditQueue {
-    static final String NOT_LISTED = "too many to list";
+    static final String NOT_LISTED = AuditTexts.NOT_LISTED;
 
     /** Events of one record. */
     private static final int RECORD_EVENTS = 1_024;

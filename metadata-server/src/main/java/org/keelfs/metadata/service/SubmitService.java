@@ -343,7 +343,8 @@ public final class SubmitService {
                         batch.key.firstSequence(),
                         batch.commands,
                         batch.request.getAcknowledgedSequence(),
-                        AuditStamp.now(batch.rpc.callerName(), clock));
+                        new AuditStamp(
+                                batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull()));
         var applied = command.submitTo(log);
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
             // Nothing depends on access times, so they keep no reader waiting.
