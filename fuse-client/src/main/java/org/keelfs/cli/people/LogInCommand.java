@@ -20,7 +20,7 @@ import picocli.CommandLine.Parameters;
         name = "login",
         description = {
             "Logs you in on this device. The first login sets your password.",
-            "`put`, `get`, `ls`, `mount` and `block` then work without options. The login ends after 30 days without use."
+            "`put`, `get`, `ls`, `mount` and `block` then work without options. A login lasts 30 days. Any use in its last 10 days renews it."
         })
 public final class LogInCommand implements Callable<Integer> {
     @Parameters(
