@@ -23,6 +23,7 @@ import org.keelfs.model.Timestamp;
 import org.keelfs.register.Digest;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.SectorHash;
 import org.keelfs.register.ValueRun;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.MetadataProto;
@@ -223,5 +224,25 @@ final class ChangedClientAtNodesTest {
             cluster.up();
             cluster.admin("heal", "resume").orThrow();
         }
+    }
+
+    /** A version of a far epoch would win against all later writes. */
+    @Test
+    void aFormerSealerDoesNotHideLaterWrites() throws Exception {
+        long inode = file("planted", "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            Layout layout =
+                    attacker.layout(inode, true, want -> want.setChange(true).setNewEpoch(true));
+            var far = new Timestamp(layout.getEpoch() + (1L << 40), 1, attacker.id());
+            attacker.send(
+                    layout,
+                    new RegisterRequest.Install(
+                            new ChunkId(layout.getChunk()),
+                            layout.getEpoch(),
+                            List.of(new ValueRun(FIRST, far, null)),
+                            SectorHash.of(FIRST, far)));
+        }
+        sh("chmod 600 planted; echo second | dd of=planted conv=notrunc,fsync status=none");
+        assertEquals("second\n", stored("planted"));
     }
 }

@@ -22,6 +22,7 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.StampRun;
+import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -287,9 +288,22 @@ public final class SectorService {
      * operation's epoch. A wrong timestamp could make a sector unwritable for ever.
      */
     private static boolean isPlausible(RegisterRequest request) {
-        return !(request instanceof RegisterRequest.Write write)
-                || (write.timestamp().isAfter(Timestamp.ZERO)
-                        && Long.compareUnsigned(write.timestamp().epoch(), write.epoch()) <= 0);
+        return switch (request) {
+            case RegisterRequest.Write write ->
+                    write.timestamp().isAfter(Timestamp.ZERO)
+                            && isUpTo(write.timestamp(), write.epoch());
+            case RegisterRequest.Stage stage -> areUpTo(stage.fixes(), stage.epoch());
+            case RegisterRequest.Install install -> areUpTo(install.fixes(), install.epoch());
+            default -> true;
+        };
+    }
+
+    private static boolean areUpTo(List<ValueRun> fixes, long epoch) {
+        return fixes.stream().allMatch(fix -> isUpTo(fix.timestamp(), epoch));
+    }
+
+    private static boolean isUpTo(Timestamp timestamp, long epoch) {
+        return Long.compareUnsigned(timestamp.epoch(), epoch) <= 0;
     }
 
     /**
