@@ -494,9 +494,12 @@ public final class Layouts {
             }
         }
         if (!changes.isEmpty()) {
+            // The log applies it at once. A later task would undo the mark of a limited reader in
+            // between.
+
             var _ =
                     log.submit(new ChunkCommand(changes))
-                            .thenAcceptAsync(done -> onHandedOver(given, done.result()), executor);
+                            .thenAccept(done -> onHandedOver(given, done.result()));
         }
     }
 
