@@ -31,11 +31,7 @@ public final class CommandGate {
             Tables tables, SessionRow session, Reach reach, IssuedCommand issued) {
         SessionRights rights = session.rights();
         NamespaceCommand<?> command = issued.command();
-        if (command instanceof PinCommand(InodeId inode, boolean pinned)
-                && !pinned
-                && tables.inode(inode) == null) {
-            return null;
-        }
+
         if (rights.role() == VolumeRole.READER
                 && !(command instanceof PinCommand)
                 && !command.isUnseen()) {
@@ -92,6 +88,13 @@ public final class CommandGate {
     public static CommandOutcome run(
             NamespaceTables tables, SessionRights rights, IssuedCommand issued, Origin origin) {
         Errno refusal = issued.refusal();
+        if (refusal == Errno.ESTALE
+                && issued.command() instanceof PinCommand pin
+                && !pin.pinned()) {
+            // The inode was gone. The command must not run: it would show a file that has the
+            // number by now.
+            return CommandOutcome.DONE;
+        }
         if (refusal != null) {
             return CommandOutcome.failed(refusal);
         }

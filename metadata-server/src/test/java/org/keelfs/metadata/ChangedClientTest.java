@@ -269,4 +269,35 @@ final class ChangedClientTest {
                         .getLayouts(0)
                         .getAbsent());
     }
+
+    /** The same sequence number again, now with a create that asks for its lease. */
+    private static CommandResult repeatAsCreate(TestServer.Mount mount, long sequence, long inode) {
+        var again = create(USER, mount.root, "any", FILE);
+        again.getCreateBuilder().setOpen(true).setInode(inode);
+        mount.sequence = sequence - 1;
+        return mount.submit(again).getResults(0);
+    }
+
+    @Test
+    void aRepeatedSequenceNumberGivesNoLease() throws IOException {
+        for (var mount : List.of(TestPeople.mount(server, "reader", READER), attacker)) {
+            assertEquals(0, errno(mount, pin(secret, true)));
+            assertFalse(repeatAsCreate(mount, mount.sequence, secret).hasLease());
+        }
+    }
+
+    /** The batch waits for a lease, and root creates the file meanwhile. */
+    @Test
+    void theEndOfAPinShowsNoLaterFile() throws Exception {
+        long next = make(owner, owner.root, "last", FILE | 0666, 0, 0) + 1;
+        owner.acquire(next - 1, LeaseMode.WRITE);
+        var waiting = attacker.submitAsync(pin(next, false), writeBack(next - 1));
+        Recall recall = owner.recalled();
+        assertEquals(next, make(owner, closed, "later", FILE | 0644, 0, 0));
+        owner.giveBack(recall);
+        CommandResult shown = waiting.join().getResults(0);
+        var _ = repeatAsCreate(attacker, 1, next);
+        assertEquals(EACCES, attacker.layout(next, 0, false, 0).getErrno());
+        assertEquals(CommandResult.getDefaultInstance(), shown);
+    }
 }

@@ -30,6 +30,8 @@ import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.CommandQueue;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.InodeRow;
@@ -414,7 +416,8 @@ public final class SubmitService {
                     command.hasCreate()
                             && command.getCreate().getOpen()
                             && result.getErrno() == 0
-                            && result.hasInode();
+                            && result.hasInode()
+                            && mayHaveMade(batch.session.rights(), result);
             reply.addResults(opens ? withLease(batch, command, result) : result);
             numbered |= command.getCreate().getInode() != 0;
         }
@@ -423,6 +426,13 @@ public final class SubmitService {
             reply.setInodePool(Wire.encode(row == null ? InodePool.EMPTY : row.pool()));
         }
         return reply.build();
+    }
+
+    /**
+     * A repeated sequence number gets the recorded answer, which may be that of another command.
+     */
+    private static boolean mayHaveMade(SessionRights rights, CommandResult result) {
+        return rights.role() != VolumeRole.READER && rights.hasUid(result.getInode().getUid());
     }
 
     /**
