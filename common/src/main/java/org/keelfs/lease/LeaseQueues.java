@@ -202,6 +202,19 @@ final class LeaseQueues {
         return lease;
     }
 
+    List<SessionId> against(SessionId session, InodeId id, LeaseMode mode) {
+        LeasedInode inode = inodes.get(id);
+        return inode == null
+                ? List.of()
+                : inode.holders.stream()
+                        .filter(
+                                lease ->
+                                        !lease.session.id.equals(session)
+                                                && !lease.mode.isCompatible(mode))
+                        .map(lease -> lease.session.id)
+                        .toList();
+    }
+
     /** The lease on the file locks of an inode, or null. */
     @Nullable HeldLease onLocksOf(InodeId id) {
         LeasedInode locks = inodes.get(new Leasable.Locks(id));

@@ -253,6 +253,11 @@ public final class LeaseTable {
         return state;
     }
 
+    /** The other sessions whose leases on an inode stand against this mode. */
+    public List<SessionId> against(SessionId session, InodeId id, LeaseMode mode) {
+        return queues.against(session, id, mode);
+    }
+
     private static @Nullable LeaseState stateOf(@Nullable HeldLease lease) {
         return lease == null ? null : lease.state();
     }

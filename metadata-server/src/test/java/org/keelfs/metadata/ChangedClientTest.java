@@ -44,6 +44,8 @@ import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.LockStatus;
 import org.keelfs.wire.proto.MetadataProto.Recall;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.SetAttributesCommandValue;
 import org.keelfs.wire.proto.MetadataProto.SetSharedCommandValue;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
@@ -299,5 +301,23 @@ final class ChangedClientTest {
         var _ = repeatAsCreate(attacker, 1, next);
         assertEquals(EACCES, attacker.layout(next, 0, false, 0).getErrno());
         assertEquals(CommandResult.getDefaultInstance(), shown);
+    }
+
+    @Test
+    void itTakesNoLeaseFromRootAtARestart() throws Exception {
+        owner.acquire(secret, LeaseMode.WRITE);
+        server.changed.put("lease-margin-ms", "60000");
+        server.restart();
+        attacker.reconnect();
+        var request =
+                ReclaimLeasesRequest.newBuilder()
+                        .setSession(attacker.session)
+                        .setServerIncarnation(attacker.incarnation);
+        request.addLeasesBuilder().setInode(secret);
+        var _ =
+                attacker.ask(
+                        RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
+        owner.reconnect();
+        assertTrue(owner.reclaim(secret));
     }
 }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.lease.LeaseEffects;
@@ -168,6 +169,23 @@ public final class LeaseDriver implements LeaseEffects {
         LeaseState state = table.onReclaim(session, inode, mode, clock.nanoTime(), this);
         drain();
         return state;
+    }
+
+    /**
+     * Evicts the liars that have reclaimed a lease against this one. Their leases on the inode end
+     * at once.
+     */
+    public void evictAgainst(
+            SessionId session, InodeId inode, LeaseMode mode, Predicate<SessionId> mayLie) {
+        if (!table.isReclaiming(session)) {
+            return;
+        }
+        for (SessionId holder : table.against(session, inode, mode)) {
+            if (mayLie.test(holder)) {
+                drop(holder, inode);
+                evictNow(holder, "it has reclaimed the lease of another session");
+            }
+        }
     }
 
     public LeaseState giveBack(SessionId session, InodeId inode, LeaseReturn how) {

@@ -384,10 +384,18 @@ public final class ReadService {
         for (ReclaimedLease held : request.getLeasesList()) {
             var id = new InodeId(held.getInode());
             LeaseMode mode = held.getWrite() ? LeaseMode.WRITE : LeaseMode.READ;
-            LeaseState lease = isOwn.test(held) ? leases.reclaim(session.id(), id, mode) : null;
+            LeaseState lease = isOwn.test(held) ? reclaim(session, id, mode) : null;
             reply.addGenerations(lease == null ? 0 : lease.generation());
         }
         rpc.reply(reply.build());
+    }
+
+    /** Two honest sessions never reclaim conflicting leases. The server believes the role root. */
+    private @Nullable LeaseState reclaim(Session session, InodeId id, LeaseMode mode) {
+        if (!session.rights().isLimited()) {
+            leases.evictAgainst(session.id(), id, mode, gate::isLimited);
+        }
+        return leases.reclaim(session.id(), id, mode);
     }
 
     // ---- READ_DIRECTORY ----

@@ -15,6 +15,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.CommandGate;
 import org.keelfs.namespace.Counter;
@@ -132,6 +133,12 @@ public final class SessionGate {
     /** Tells which leases of a request the session gets back after a restart of the server. */
     Predicate<ReclaimedLease> reclaimable(Session session, ReclaimLeasesRequest request) {
         return session.rights().isLimited() ? allowedLeases(session, request) : ownInodes(session);
+    }
+
+    /** Whether the server checks the rights of this session. */
+    boolean isLimited(SessionId id) {
+        return log.read(
+                tables -> tables.session(id) instanceof SessionRow row && row.rights().isLimited());
     }
 
     /**
