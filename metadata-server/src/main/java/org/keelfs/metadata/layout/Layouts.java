@@ -494,9 +494,8 @@ public final class Layouts {
             }
         }
         if (!changes.isEmpty()) {
-            // The log applies it at once. A later task would undo the mark of a limited reader in
-            // between.
-
+            // The log applies it at once, on this thread. A later task would come too late for
+            // a limited reader that asks in between.
             var _ =
                     log.submit(new ChunkCommand(changes))
                             .thenAccept(done -> onHandedOver(given, done.result()));
