@@ -5,6 +5,7 @@ import com.google.protobuf.Parser;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,7 @@ import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
+import org.keelfs.namespace.NodeRow;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
@@ -135,6 +137,26 @@ public final class MetadataServers {
     /** The status, from the leader. */
     public StatusReply status() {
         return await("the status", () -> findLeader().flatMap(leader -> status(leader.name())));
+    }
+
+    /**
+     * Waits until the leader has committed that no node needs a comparison. The status says so a
+     * tick earlier.
+     */
+    public void awaitNoComparisonOnRecord() {
+        Path store = cluster.data(leader()).resolve("store");
+        Cluster.await(
+                TIMEOUT,
+                "the rows of the nodes",
+                () -> {
+                    try {
+                        List<NodeRow> nodes = TableDigest.nodes(store);
+                        return !nodes.isEmpty()
+                                && nodes.stream().noneMatch(node -> node.comparison().due());
+                    } catch (RocksDBException _) {
+                        return false; // A compaction may remove a file during the read.
+                    }
+                });
     }
 
     private static boolean hasCaughtUp(MemberStatus member) {

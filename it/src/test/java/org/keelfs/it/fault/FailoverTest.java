@@ -237,6 +237,7 @@ final class FailoverTest {
             cluster.up();
             long before = finishedComparisons();
             assertTrue(before > atFirst, "a node that was away is compared");
+            servers.awaitNoComparisonOnRecord();
 
             cluster.kill9(servers.leader());
             programs.finish();
