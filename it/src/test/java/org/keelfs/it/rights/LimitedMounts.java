@@ -151,7 +151,7 @@ final class LimitedMounts implements AutoCloseable {
        umount $point || umount -l $point
        for i in $(seq 300); do grep -qsa "[m]ain.$point" /proc/[0-9]*/cmdline || break; sleep 0.1; done
      done
-     grep -shE 'WARN|ERROR|Exception' *.log || true
+     touch expected-warnings; grep -shE 'WARN|ERROR|Exception' *.log | grep -vxFf expected-warnings || true
      """);
             assertEquals("", warnings);
         }

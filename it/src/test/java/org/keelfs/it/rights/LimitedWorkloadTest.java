@@ -199,6 +199,7 @@ final class LimitedWorkloadTest {
       n=$(cat root/restart/$mount.count)
       seq $n | cmp - root/restart/$mount.shared; cat root/restart/$mount/* | sort -n | cmp - <(seq $n)
     done
+    grep -hE 'PeerSlot cannot connect to|RpcTransport connection with metadata1.* broke' *.log >expected-warnings
     """);
     }
 
