@@ -253,7 +253,7 @@ public final class LeaseTable {
         return state;
     }
 
-    /** The other sessions whose leases on an inode stand against this mode. */
+    /** The other sessions whose leases on an inode conflict with this mode. */
     public List<SessionId> against(SessionId session, InodeId id, LeaseMode mode) {
         return queues.against(session, id, mode);
     }

@@ -36,7 +36,7 @@ public final class Acl {
     private static final int NO_ID = -1;
 
     /**
-     * What one entry allows.
+     * The rights of one entry.
      *
      * @param id null for the others
      */
@@ -197,7 +197,7 @@ public final class Acl {
         return named || rest.entries.size() == entries.size() ? rest : withoutNames();
     }
 
-    /** What the list allows to the owner, the owning group and the others. */
+    /** The rights of the owner, the owning group and the others, without named entries. */
     public Acl withoutNames() {
         return ofMode(modeBits() & (0707 | permissionsOf(GROUP_OBJ) << 3));
     }

@@ -64,17 +64,17 @@ record TableDigest(Family family, long rows, long checksum) {
 
         @Override
         public byte[] get(Family family, byte[] key) {
-            throw new UnsupportedOperationException();
+            throw new UnsupportedOperationException("this view only scans");
         }
 
         @Override
         public void put(Family family, byte[] key, byte[] value) {
-            throw new UnsupportedOperationException();
+            throw new UnsupportedOperationException("this view only scans");
         }
 
         @Override
         public void delete(Family family, byte[] key) {
-            throw new UnsupportedOperationException();
+            throw new UnsupportedOperationException("this view only scans");
         }
     }
 

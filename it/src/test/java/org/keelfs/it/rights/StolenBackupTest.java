@@ -24,7 +24,7 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 
-/** What a thief finds in a backup of the metadata, and on the disk of a node. */
+/** Searches a backup of the metadata and the disk of a node for secrets, as a thief would. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(120)
 final class StolenBackupTest {

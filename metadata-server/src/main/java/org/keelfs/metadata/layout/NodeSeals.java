@@ -19,6 +19,7 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 
@@ -39,9 +40,6 @@ final class NodeSeals {
      * silent.
      */
     private static final long QUEUED_MAX_NS = 2_000_000_000L;
-
-    /** Sectors of the largest chunk. */
-    private static final int CHUNK_SECTORS_MAX = 16_384;
 
     private record Order(
             ChunkRow row, @Nullable Hint hint, long sinceNs, CompletableFuture<Void> done) {}
@@ -107,7 +105,7 @@ final class NodeSeals {
         var request =
                 MoveChunkRequest.newBuilder()
                         .setChunk(row.id().value())
-                        .setSectors(CHUNK_SECTORS_MAX)
+                        .setSectors(RegisterCodec.CHUNK_SECTORS_MAX)
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
                         .setOnlySeal(true);

@@ -172,8 +172,8 @@ public final class LeaseDriver implements LeaseEffects {
     }
 
     /**
-     * Evicts the liars that have reclaimed a lease against this one. Their leases on the inode end
-     * at once.
+     * Evicts the untrusted sessions that have reclaimed a conflicting lease. Their leases on the
+     * inode end at once.
      */
     public void evictAgainst(
             SessionId session, InodeId inode, LeaseMode mode, Predicate<SessionId> mayLie) {
