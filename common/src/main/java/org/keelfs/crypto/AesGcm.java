@@ -2,6 +2,7 @@ package org.keelfs.crypto;
 
 import java.security.GeneralSecurityException;
 import java.security.Provider;
+import java.security.SecureRandom;
 import javax.crypto.AEADBadTagException;
 import javax.crypto.Cipher;
 import javax.crypto.SecretKey;
@@ -23,7 +24,16 @@ final class AesGcm {
     private static final @Nullable Provider NATIVE =
             Conscrypt.isAvailable() ? Conscrypt.newProvider() : null;
 
+    private static final SecureRandom RANDOM = new SecureRandom();
+
     private AesGcm() {}
+
+    /** Random bytes for a key or a nonce. */
+    static byte[] random(int count) {
+        byte[] bytes = new byte[count];
+        RANDOM.nextBytes(bytes);
+        return bytes;
+    }
 
     static SecretKey key(byte[] bytes) {
         return new SecretKeySpec(bytes, "AES");

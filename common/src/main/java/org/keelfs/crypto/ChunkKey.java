@@ -1,14 +1,13 @@
 package org.keelfs.crypto;
 
 import java.nio.ByteBuffer;
-import java.security.SecureRandom;
 import java.util.Map;
 import javax.crypto.SecretKey;
 import org.keelfs.base.BoundedMap;
 
 /**
  * The data key of one chunk, 32 bytes. Sectors are encrypted under keys that are derived from it,
- * one for the epoch of each timestamp. Thread-safe.
+ * one for the epoch of each timestamp and for each generation of the volume. Thread-safe.
  */
 public final class ChunkKey {
     static final int BYTES = 32;
@@ -20,36 +19,52 @@ public final class ChunkKey {
     private static final int DERIVED_MAX = 8;
 
     private static final byte[] LABEL = Labels.of("keelfs sector");
-    private static final SecureRandom RANDOM = new SecureRandom();
+
+    private record Purpose(long epoch, int generation) {}
 
     private final byte[] bytes;
+    private final MasterKey master;
 
-    /** By epoch, the oldest first. */
-    private final Map<Long, SecretKey> derived = BoundedMap.fifo(DERIVED_MAX);
+    /** The oldest first. */
+    private final Map<Purpose, SecretKey> derived = BoundedMap.fifo(DERIVED_MAX);
 
-    ChunkKey(byte[] bytes) {
+    /** The generation of the last sector that was read. Its neighbours mostly have the same. */
+    private volatile int lastRead;
+
+    ChunkKey(byte[] bytes, MasterKey master) {
         this.bytes = bytes;
-    }
-
-    /** Draws a new key. */
-    public static ChunkKey random() {
-        byte[] bytes = new byte[BYTES];
-        RANDOM.nextBytes(bytes);
-        return new ChunkKey(bytes);
+        this.master = master;
+        this.lastRead = master.generation();
     }
 
     byte[] bytes() {
         return bytes;
     }
 
-    /** HKDF-SHA256(chunk key, epoch). */
-    synchronized SecretKey forEpoch(long epoch) {
-        return derived.computeIfAbsent(epoch, this::derive);
+    /** The generation for writes. */
+    int newest() {
+        return master.generation();
     }
 
-    private SecretKey derive(long epoch) {
+    int lastRead() {
+        return lastRead;
+    }
+
+    void onRead(int generation) {
+        lastRead = generation;
+    }
+
+    /** HKDF-SHA256 of the chunk key and the epoch, with the generation's key as the salt. */
+    synchronized SecretKey derived(long epoch, int generation) {
+        return derived.computeIfAbsent(new Purpose(epoch, generation), this::derive);
+    }
+
+    private SecretKey derive(Purpose purpose) {
         byte[] info =
-                ByteBuffer.allocate(LABEL.length + Long.BYTES).put(LABEL).putLong(epoch).array();
-        return AesGcm.key(Hkdf.derive(new byte[0], bytes, info));
+                ByteBuffer.allocate(LABEL.length + Long.BYTES)
+                        .put(LABEL)
+                        .putLong(purpose.epoch)
+                        .array();
+        return AesGcm.key(Hkdf.derive(master.salt(purpose.generation), bytes, info));
     }
 }

@@ -1,7 +1,7 @@
 package org.keelfs.crypto;
 
-import java.security.SecureRandom;
 import java.util.Arrays;
+import java.util.List;
 import javax.crypto.AEADBadTagException;
 import javax.crypto.SecretKey;
 import org.keelfs.base.Errno;
@@ -27,16 +27,23 @@ public final class MasterKey {
             1 + AesGcm.NONCE_BYTES + ChunkKey.BYTES + AesGcm.TAG_BYTES;
 
     private static final byte VERSION = 1;
-    private static final SecureRandom RANDOM = new SecureRandom();
 
     private final byte[] bytes;
     private final SecretKey wrapping;
 
+    /** The keys of the generations from 1. Only a private volume has any. */
+    private final List<byte[]> generations;
+
     MasterKey(byte[] bytes) {
+        this(bytes, List.of());
+    }
+
+    MasterKey(byte[] bytes, List<byte[]> generations) {
         if (bytes.length != BYTES) {
             throw new IllegalArgumentException("a master key has 32 bytes, not " + bytes.length);
         }
         this.bytes = bytes.clone();
+        this.generations = List.copyOf(generations);
         this.wrapping =
                 AesGcm.key(
                         Hkdf.derive(new byte[0], this.bytes, Labels.of("keelfs chunk key wrap")));
@@ -44,13 +51,26 @@ public final class MasterKey {
 
     /** Draws a new key. */
     public static MasterKey random() {
-        byte[] bytes = new byte[BYTES];
-        RANDOM.nextBytes(bytes);
-        return new MasterKey(bytes);
+        return new MasterKey(AesGcm.random(BYTES));
     }
 
     byte[] bytes() {
         return bytes;
+    }
+
+    /** The newest generation that this key has, from 0. */
+    int generation() {
+        return generations.size();
+    }
+
+    /** The HKDF salt of a generation. A former member lacks the later ones. */
+    byte[] salt(int generation) {
+        return generation == 0 ? new byte[0] : generations.get(generation - 1);
+    }
+
+    /** Draws the key of a new chunk. */
+    public ChunkKey newChunkKey() {
+        return new ChunkKey(AesGcm.random(ChunkKey.BYTES), this);
     }
 
     /**
@@ -58,8 +78,7 @@ public final class MasterKey {
      * every sector has the key id, and this binds the key to its chunk.
      */
     public byte[] wrap(ChunkKey key) {
-        byte[] nonce = new byte[AesGcm.NONCE_BYTES];
-        RANDOM.nextBytes(nonce);
+        byte[] nonce = AesGcm.random(AesGcm.NONCE_BYTES);
         byte[] encrypted = AesGcm.encrypt(wrapping, nonce, new byte[] {VERSION}, key.bytes());
         byte[] wrapped = new byte[WRAPPED_BYTES];
         wrapped[0] = VERSION;
@@ -80,7 +99,8 @@ public final class MasterKey {
         byte[] nonce = Arrays.copyOfRange(wrapped, 1, 1 + AesGcm.NONCE_BYTES);
         byte[] encrypted = Arrays.copyOfRange(wrapped, 1 + AesGcm.NONCE_BYTES, wrapped.length);
         try {
-            return new ChunkKey(AesGcm.decrypt(wrapping, nonce, new byte[] {VERSION}, encrypted));
+            return new ChunkKey(
+                    AesGcm.decrypt(wrapping, nonce, new byte[] {VERSION}, encrypted), this);
         } catch (AEADBadTagException e) {
             throw new FsException(
                     Errno.EIO, "wrapped chunk key does not belong to this volume's key", e);

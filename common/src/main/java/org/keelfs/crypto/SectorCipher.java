@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.security.GeneralSecurityException;
 import java.security.SecureRandom;
+import java.util.Objects;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.zip.CRC32C;
 import javax.crypto.AEADBadTagException;
@@ -71,7 +72,13 @@ public final class SectorCipher {
                 ByteBuffer.wrap(additional).order(ByteOrder.LITTLE_ENDIAN);
         private final ByteBuffer storedView =
                 ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
+        private @Nullable ChunkKey chunkKey;
+        private long epoch;
+
+        /** Derived from the chunk key, for {@link #generation}. Null until a sector needs it. */
         private @Nullable SecretKey key;
+
+        private int generation;
 
         private Pass(SectorCipher owner) {
             this.owner = owner;
@@ -79,7 +86,9 @@ public final class SectorCipher {
 
         /** Sets the key, key id and timestamp of the next sectors. */
         public void use(ChunkKey chunkKey, long keyId, Timestamp timestamp) {
-            key = chunkKey.forEpoch(timestamp.epoch());
+            this.chunkKey = chunkKey;
+            epoch = timestamp.epoch();
+            key = null;
             additionalView
                     .putLong(0, keyId)
                     .putLong(12, timestamp.epoch())
@@ -98,7 +107,7 @@ public final class SectorCipher {
             from.get(fromAt, plain, 0, SECTOR);
             drawNonce();
             try {
-                init(Cipher.ENCRYPT_MODE, sector);
+                init(Cipher.ENCRYPT_MODE, sector, Objects.requireNonNull(chunkKey).newest());
                 cipher.doFinal(plain, 0, SECTOR, stored, TEXT_AT);
             } catch (GeneralSecurityException e) {
                 throw new IllegalStateException("AES-GCM failed to encrypt a sector", e);
@@ -116,18 +125,39 @@ public final class SectorCipher {
                 throws DamagedSectorException {
             from.get(fromAt, stored, 0, Payload.STORED_SECTOR_BYTES);
             System.arraycopy(stored, TAG_AT, stored, TEXT_AT + SECTOR, AesGcm.TAG_BYTES);
-            try {
-                init(Cipher.DECRYPT_MODE, sector);
-                cipher.doFinal(stored, TEXT_AT, SECTOR + AesGcm.TAG_BYTES, plain, 0);
-            } catch (AEADBadTagException e) {
-                throw new DamagedSectorException(sector);
-            } catch (GeneralSecurityException e) {
-                throw new IllegalStateException("AES-GCM failed to decrypt a sector", e);
+            ChunkKey keys = Objects.requireNonNull(chunkKey);
+            int likely = keys.lastRead();
+            if (!opens(sector, likely)) {
+                // A sector does not name its generation: the tag tells it.
+                int other = keys.newest();
+                while (other >= 0 && (other == likely || !opens(sector, other))) {
+                    other--;
+                }
+                if (other < 0) {
+                    throw new DamagedSectorException(sector);
+                }
+                keys.onRead(other);
             }
             to.put(toAt, plain, 0, SECTOR);
         }
 
-        private void init(int mode, int sector) throws GeneralSecurityException {
+        private boolean opens(int sector, int tried) {
+            try {
+                init(Cipher.DECRYPT_MODE, sector, tried);
+                cipher.doFinal(stored, TEXT_AT, SECTOR + AesGcm.TAG_BYTES, plain, 0);
+                return true;
+            } catch (AEADBadTagException _) {
+                return false;
+            } catch (GeneralSecurityException e) {
+                throw new IllegalStateException("AES-GCM failed to decrypt a sector", e);
+            }
+        }
+
+        private void init(int mode, int sector, int wanted) throws GeneralSecurityException {
+            if (key == null || generation != wanted) {
+                key = Objects.requireNonNull(chunkKey).derived(epoch, wanted);
+                generation = wanted;
+            }
             additionalView.putInt(8, sector);
             cipher.init(
                     mode,
@@ -155,6 +185,7 @@ public final class SectorCipher {
         @Override
         public void close() {
             key = null;
+            chunkKey = null;
             boolean _ = owner.idle.offer(this);
         }
     }

@@ -1,5 +1,8 @@
 package org.keelfs.namespace;
 
+import com.google.protobuf.ByteString;
+import java.util.SequencedMap;
+
 /**
  * The credentials of a user.
  *
@@ -8,5 +11,12 @@ package org.keelfs.namespace;
  * @param wallet encrypted under her password or token
  * @param tokenUntilMs end of her token, milliseconds since 1970; 0: she has set a password
  * @param issuedMs latest time of issue of her certificates
+ * @param copies of her wallet under her recovery codes, by their ids, the oldest first; not to be
+ *     changed
  */
-public record LoginRow(byte[] proofHash, byte[] wallet, long tokenUntilMs, long issuedMs) {}
+public record LoginRow(
+        byte[] proofHash,
+        byte[] wallet,
+        long tokenUntilMs,
+        long issuedMs,
+        SequencedMap<ByteString, ByteString> copies) {}

@@ -57,6 +57,16 @@ public interface PeopleTables {
 
     void deleteSlots(String user);
 
+    /** A member of the private volume with this number, or null. */
+    @Nullable MemberRow member(int volume, String user);
+
+    /** All members of a private volume, by name. */
+    List<MemberRow> members(int volume);
+
+    void putMember(int volume, MemberRow row);
+
+    void deleteMember(int volume, String user);
+
     @Nullable HostRow host(String name);
 
     /** Hosts with a name greater than this, at most {@code limit}. */

@@ -34,7 +34,7 @@ public interface RpcAuthority {
                                 role.opensSessions();
                         case VOLUME, RESOLVE_NAMES -> role == Role.ADMIN || role.opensSessions();
                         case STATUS -> role == Role.ADMIN || role == Role.CLIENT;
-                        case WHO_AM_I -> role == Role.PERSON;
+                        case WHO_AM_I, READ_KEYS, CHANGE_KEYS -> role == Role.PERSON;
                         case CHANGE_PEOPLE, LIST_PEOPLE -> role == Role.ADMIN;
                         case REMOVE_NODE,
                                 CHANGE_NODE,

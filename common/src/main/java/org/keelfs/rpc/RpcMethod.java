@@ -95,6 +95,10 @@ public enum RpcMethod {
     RESOLVE_NAMES(142),
     /** Person: WhoAmIRequest, WhoAmIReply. */
     WHO_AM_I(143),
+    /** Person: ReadKeysRequest, ReadKeysReply. */
+    READ_KEYS(180),
+    /** Person: ChangeKeysRequest, ChangeKeysReply. */
+    CHANGE_KEYS(181),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

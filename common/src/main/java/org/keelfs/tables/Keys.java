@@ -17,6 +17,7 @@ import org.keelfs.base.Invariant;
  *                               CLUSTER 20, 21, 22 seconds:8
  *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
  *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
+ *                               CLUSTER 60 volume in decimal / user
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
  * </pre>
@@ -45,6 +46,7 @@ final class Keys {
     static final byte SLOT = 36;
     static final byte NEXT_ID = 37;
     static final byte LAST_CHANGE = 38;
+    static final byte MEMBER = 60;
 
     private Keys() {}
 

@@ -26,6 +26,7 @@ import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
@@ -337,8 +338,17 @@ final class RowMessages {
     }
 
     static byte[] encode(VolumeRow row) {
-        return Rows.Volume.newBuilder()
-                .setName(row.name())
+        var value = Rows.Volume.newBuilder();
+        VolumeOwner owner = row.owner();
+        if (owner != null) {
+            value.getOwnerBuilder()
+                    .setUser(owner.user())
+                    .setAccount(owner.account())
+                    .setRevocation(owner.revocation())
+                    .setGeneration(owner.generation())
+                    .setDigest(ByteString.copyFrom(owner.digest()));
+        }
+        return value.setName(row.name())
                 .setChunkBytes(row.chunkBytes())
                 .setReplicas(row.replicas())
                 .setKeyring(ByteString.copyFrom(row.keyring()))
@@ -355,7 +365,17 @@ final class RowMessages {
                 in.getChunkBytes(),
                 in.getReplicas(),
                 in.getKeyring().toByteArray(),
-                new InodeId(in.getRoot()));
+                new InodeId(in.getRoot()),
+                in.hasOwner() ? owner(in.getOwner()) : null);
+    }
+
+    private static VolumeOwner owner(Rows.Owner in) {
+        return new VolumeOwner(
+                in.getUser(),
+                in.getAccount(),
+                in.getRevocation(),
+                in.getGeneration(),
+                in.getDigest().toByteArray());
     }
 
     static byte[] encode(RevocationRow row) {

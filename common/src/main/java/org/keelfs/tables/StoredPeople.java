@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.BiFunction;
 import org.jspecify.annotations.Nullable;
@@ -11,6 +12,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.GroupRow;
 import org.keelfs.namespace.HostRow;
 import org.keelfs.namespace.LoginRow;
+import org.keelfs.namespace.MemberRow;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.RoleRow;
@@ -63,6 +65,7 @@ record StoredPeople(KeySpace keys) implements PeopleTables {
                         .setWallet(ByteString.copyFrom(row.wallet()))
                         .setTokenUntilMs(row.tokenUntilMs())
                         .setIssuedMs(row.issuedMs());
+        row.copies().forEach((id, wallet) -> value.addCopiesBuilder().setId(id).setWallet(wallet));
         put(Keys.LOGIN, user, value.build().toByteArray());
     }
 
@@ -141,6 +144,59 @@ record StoredPeople(KeySpace keys) implements PeopleTables {
     @Override
     public void deleteSlots(String user) {
         deleteAll(Keys.SLOT, user);
+    }
+
+    @Override
+    public @Nullable MemberRow member(int volume, String user) {
+        return get(Keys.MEMBER, memberName(volume, user), (_, value) -> memberOf(user, value));
+    }
+
+    @Override
+    public List<MemberRow> members(int volume) {
+        List<MemberRow> rows = new ArrayList<>();
+        byte[] prefix = keyOf(Keys.MEMBER, memberName(volume, ""));
+        keys.scan(
+                Family.CLUSTER,
+                prefix,
+                prefix,
+                (key, value) ->
+                        rows.add(
+                                memberOf(
+                                        new String(
+                                                Keys.from(key, prefix.length),
+                                                StandardCharsets.UTF_8),
+                                        value)));
+        return rows;
+    }
+
+    @Override
+    public void putMember(int volume, MemberRow row) {
+        var value =
+                Rows.Member.newBuilder()
+                        .setAccount(row.account())
+                        .setRole(row.role().ordinal())
+                        .setSlot(ByteString.copyFrom(row.slot()))
+                        .setOffer(ByteString.copyFrom(row.offer()));
+        put(Keys.MEMBER, memberName(volume, row.user()), value.build().toByteArray());
+    }
+
+    @Override
+    public void deleteMember(int volume, String user) {
+        keys.delete(Family.CLUSTER, keyOf(Keys.MEMBER, memberName(volume, user)));
+    }
+
+    private static String memberName(int volume, String user) {
+        return Integer.toString(volume) + SEPARATOR + user;
+    }
+
+    private static MemberRow memberOf(String user, byte[] value) {
+        var in = RowMessages.parse(Rows.Member.parser(), value);
+        return new MemberRow(
+                user,
+                in.getAccount(),
+                VolumeRole.values()[in.getRole()],
+                in.getSlot().toByteArray(),
+                in.getOffer().toByteArray());
     }
 
     @Override
@@ -226,11 +282,14 @@ record StoredPeople(KeySpace keys) implements PeopleTables {
 
     private static LoginRow loginOf(byte[] value) {
         var in = RowMessages.parse(Rows.Login.parser(), value);
+        var copies = new LinkedHashMap<ByteString, ByteString>();
+        in.getCopiesList().forEach(each -> copies.put(each.getId(), each.getWallet()));
         return new LoginRow(
                 in.getProofHash().toByteArray(),
                 in.getWallet().toByteArray(),
                 in.getTokenUntilMs(),
-                in.getIssuedMs());
+                in.getIssuedMs(),
+                copies);
     }
 
     private static GroupRow groupOf(String name, byte[] value) {

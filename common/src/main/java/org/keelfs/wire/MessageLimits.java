@@ -156,4 +156,10 @@ public final class MessageLimits {
     public static final int WALLET_BYTES_MAX = 16_384;
 
     private MessageLimits() {}
+
+    /** Members of a private volume beside its owner. */
+    public static final int VOLUME_MEMBERS_MAX = 32;
+
+    /** Generations of the keys of a private volume. Each key slot has all of them. */
+    public static final int GENERATIONS_MAX = 500;
 }

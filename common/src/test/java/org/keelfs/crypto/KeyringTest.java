@@ -74,7 +74,7 @@ class KeyringTest {
 
     @Test
     void chunkKeysComeBackFromTheirWrapAndFromNoOther() {
-        ChunkKey chunkKey = ChunkKey.random();
+        ChunkKey chunkKey = MasterKey.random().newChunkKey();
         byte[] wrapped = key.wrap(chunkKey);
         assertEquals(MasterKey.WRAPPED_BYTES, wrapped.length);
         assertArrayEquals(chunkKey.bytes(), key.unwrap(wrapped).bytes());

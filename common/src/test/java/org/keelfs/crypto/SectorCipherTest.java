@@ -21,7 +21,7 @@ class SectorCipherTest {
     private static final SectorRun RUN = new SectorRun(5, 3);
 
     private final SectorCipher cipher = new SectorCipher();
-    private final ChunkKey key = ChunkKey.random();
+    private final ChunkKey key = MasterKey.random().newChunkKey();
     private final byte[] plain = new byte[RUN.count() * SectorRun.SECTOR_BYTES];
     private final byte[] stored = new byte[RUN.count() * Payload.STORED_SECTOR_BYTES];
 

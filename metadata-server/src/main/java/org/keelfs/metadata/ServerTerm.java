@@ -256,7 +256,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         startTicks(base, leases::tick, locks::tick);
         IssuedCertificates issued = authority.issued(context);
         var certificates = certificates(context, sessions, leases, issued);
-        LogMarks marks = marks(base, nodes, epochs, sessions, leases, certificates);
+        PeopleService people = people(context, sessions, leases, certificates);
+        LogMarks marks =
+                marks(base, nodes, epochs, sessions, leases, people::onRestoredRevocations);
         opened(authority.lead(issued, marks::hasHeardMost, audit));
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
@@ -286,7 +288,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         cluster.addTo(routes);
         fsck.addTo(routes);
         certificates.addTo(routes);
-        people(context, sessions, leases, certificates).addTo(routes);
+        people.addTo(routes);
         opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
     }
@@ -348,7 +350,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
             Epochs epochs,
             Sessions sessions,
             LeaseDriver leases,
-            CertificateService certificates) {
+            Runnable onRevoked) {
         Runnable endSessions =
                 () ->
                         List.copyOf(sessions.all())
@@ -364,7 +366,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 base.keys(),
                 heartbeatNs(),
                 endSessions,
-                certificates::refuseRevoked);
+                onRevoked);
     }
 
     private NodeLinks links(NodeTable nodes) {
@@ -397,8 +399,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                         PeerIdentity.fingerprintOf(identity.get().authority()),
                         certificates::recordNew,
                         certificates::refuseRevoked);
-        var people = new PeopleService(context, sessions, leases, group, issuing);
-        context.executor().execute(people::start);
+        var people =
+                new PeopleService(context, sessions, leases, group, issuing, config.leaseTermMs());
+        context.executor().execute(people::evictLost);
         return people;
     }
 

@@ -5,7 +5,7 @@ import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.rights.CheckedFileSystem;
-import org.keelfs.crypto.MasterKey;
+import org.keelfs.crypto.VolumeKeys;
 
 /**
  * The parts of a client that block devices use.
@@ -17,5 +17,5 @@ public record BlockParts(
         MetadataSession session,
         FileLocks locks,
         ChunkIo io,
-        MasterKey master,
+        VolumeKeys keys,
         Executor workers) {}

@@ -41,7 +41,7 @@ final class PlainRun implements SharedIo.RunTarget {
     PayloadBuffer encrypt(OpenChunk chunk, Timestamp timestamp, PayloadBuffer stored) {
         ByteBuffer to = stored.bytes();
         try (SectorCipher.Pass pass = cipher.begin()) {
-            pass.use(keys.of(chunk), chunk.keyId(), timestamp);
+            pass.use(keys.forWrites(chunk), chunk.keyId(), timestamp);
             for (int i = 0; i < run.count(); i++) {
                 pass.encrypt(
                         run.first() + i, bytes, i * SECTOR, to, i * Payload.STORED_SECTOR_BYTES);
@@ -61,7 +61,7 @@ final class PlainRun implements SharedIo.RunTarget {
         }
         ByteBuffer from = stored.bytes();
         try (SectorCipher.Pass pass = cipher.begin()) {
-            pass.use(keys.of(chunk), chunk.keyId(), value.timestamp());
+            pass.use(keys.forReads(chunk), chunk.keyId(), value.timestamp());
             for (int i = 0; i < value.run().count(); i++) {
                 int sector = value.run().first() + i;
                 pass.decrypt(

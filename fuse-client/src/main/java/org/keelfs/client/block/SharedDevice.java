@@ -75,7 +75,7 @@ final class SharedDevice implements BlockDevice, Attachment {
      */
     SharedDevice(BlockParts parts, DeviceLock lock, Supplier<DeviceLock> relock) {
         this.parts = parts;
-        this.keys = new ChunkKeys(parts.master());
+        this.keys = new ChunkKeys(parts.keys());
         this.io = parts.io().shared(lock.inode(), keys::newWrapped);
         this.chunkSectors = parts.session().volume().getChunkBytes() / SECTOR;
         this.relock = relock;
@@ -159,10 +159,25 @@ final class SharedDevice implements BlockDevice, Attachment {
                 target.remaining(),
                 RUN_SECTORS_MAX,
                 (chunk, run, at) -> {
-                    var plain = new PlainRun(cipher, keys, run, part(target, run, at));
-                    io.read(chunk, run, plain);
-                    plain.zeroTheRest();
+                    readRun(chunk, run, part(target, run, at));
                 });
+    }
+
+    /** Another member may write under a generation that this client lacks. */
+    private void readRun(long chunk, SectorRun run, ByteBuffer target) {
+        while (true) {
+            int generation = keys.volume().generation();
+            var plain = new PlainRun(cipher, keys, run, target);
+            try {
+                io.read(chunk, run, plain);
+                plain.zeroTheRest();
+                return;
+            } catch (FsException e) {
+                if (e.errno() != Errno.EIO || !keys.volume().hasLaterThan(generation)) {
+                    throw e;
+                }
+            }
+        }
     }
 
     @Override

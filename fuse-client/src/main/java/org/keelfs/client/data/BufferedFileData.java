@@ -24,8 +24,8 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.client.quorum.ChunkIo;
-import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
+import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.InodeId;
 import org.keelfs.register.WholeChunk;
 
@@ -82,7 +82,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     public BufferedFileData(
             DataConfig config,
             ChunkIo io,
-            MasterKey master,
+            VolumeKeys keys,
             Predicate<InodeId> placeable,
             Executor workers,
             ScheduledExecutorService timer) {
@@ -94,7 +94,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.parts =
                 new DataParts(
                         io,
-                        new ChunkKeys(master),
+                        new ChunkKeys(keys),
                         new SectorCipher(),
                         new CleanCache(pool),
                         pool,

@@ -287,6 +287,7 @@ final class Fetcher {
         for (int attempt = 0; ; attempt++) {
             var spare = new FrameList(0);
             NodeId source = values.source();
+            int generation = keys.volume().generation();
             try {
                 spare = cache.take(sectorsWithData(values), deadlineNs);
                 decryptInto(op, chunk, values, frames, spare);
@@ -296,13 +297,23 @@ final class Fetcher {
                 return spare;
             } catch (DamagedSectorException e) {
                 giveBack(frames, spare);
-                LOG.warn("{} of {} from {}: {}", chunk.id(), op.file.inode, source, e.getMessage());
-                boolean again = bad.contains(source);
-                bad.add(source);
-                if (again || attempt >= DAMAGE_RETRIES_MAX) {
-                    throw new FsException(
-                            org.keelfs.base.Errno.EIO,
-                            chunk.id() + " has no replica whose tag is right: " + e.getMessage());
+                // Another member may write under a generation that this mount lacks.
+                if (!keys.volume().hasLaterThan(generation)) {
+                    LOG.warn(
+                            "{} of {} from {}: {}",
+                            chunk.id(),
+                            op.file.inode,
+                            source,
+                            e.getMessage());
+                    boolean again = bad.contains(source);
+                    bad.add(source);
+                    if (again || attempt >= DAMAGE_RETRIES_MAX) {
+                        throw new FsException(
+                                org.keelfs.base.Errno.EIO,
+                                chunk.id()
+                                        + " has no replica whose tag is right: "
+                                        + e.getMessage());
+                    }
                 }
             } catch (RuntimeException e) {
                 giveBack(frames, spare);
@@ -339,7 +350,7 @@ final class Fetcher {
     private void decryptInto(
             FetchOp op, OpenChunk chunk, ReadValues values, int[] frames, FrameList spare)
             throws DamagedSectorException {
-        var key = keys.of(chunk);
+        var key = keys.forReads(chunk);
         try (SectorCipher.Pass pass = cipher.begin()) {
             for (ValueRun value : values.values()) {
                 if (!(value.payload() instanceof PayloadBuffer bytes)) {

@@ -166,7 +166,7 @@ final class RunSender {
     }
 
     private PayloadBuffer encrypt(FlushOp op, OpenChunk chunk, Timestamp timestamp) {
-        ChunkKey key = parts.keys().of(chunk);
+        ChunkKey key = parts.keys().forWrites(chunk);
         PayloadBuffer stored = allocate(op);
         try (SectorCipher.Pass pass = parts.cipher().begin()) {
             var target = stored.bytes();

@@ -486,6 +486,7 @@ public final class MetadataSession implements AutoCloseable {
                             "metadata server, RENEW");
             RenewReply reply = Answers.decoded(raw, RenewReply.parser());
             admission.onAdmitted();
+            listener.onKeys(reply.getKeys());
             if (s.isExtendedBy(request, reply)) {
                 term.extend(askedNs, s.leaseTermMs);
             }

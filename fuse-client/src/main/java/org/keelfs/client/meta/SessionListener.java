@@ -4,6 +4,7 @@ import java.util.List;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
+import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 
 /** Receives the events of a session. A method may wait, unless its comment forbids it. */
@@ -19,6 +20,12 @@ public interface SessionListener {
 
     /** The server has answered the renewal with this report. Never waits. */
     default void onReported(MountReport report) {}
+
+    /**
+     * The server names the newest keys of a private volume, before any lease is extended.
+     * Generation 0 is no news.
+     */
+    default void onKeys(NewestKeys keys) {}
 
     /** The diagnosis of this mount for a bug report. Waits. */
     DiagnoseReply diagnose();

@@ -46,6 +46,7 @@ final class SessionOpener {
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
         }
+        listener.onKeys(reply.getKeys());
         opened = true;
         return reply;
     }

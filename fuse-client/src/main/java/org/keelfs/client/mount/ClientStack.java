@@ -50,8 +50,7 @@ import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.config.SecretFile;
 import org.keelfs.config.TlsFiles;
-import org.keelfs.crypto.Keyring;
-import org.keelfs.crypto.MasterKey;
+import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateKeeper;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.MetricsEndpoint;
@@ -74,6 +73,7 @@ import org.keelfs.wire.proto.MetadataProto.ExplainReply;
 import org.keelfs.wire.proto.MetadataProto.ExplainRequest;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
+import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.Recall;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesReply;
@@ -121,6 +121,7 @@ public final class ClientStack implements AutoCloseable {
 
     private final LeaderFinder leader;
     private final MetadataSession session;
+    private final KeyKeeper keeper;
 
     /** For calls that must not wait behind those of programs. */
     private final RpcCaller control;
@@ -179,7 +180,8 @@ public final class ClientStack implements AutoCloseable {
         session.open();
         keepCertificate();
 
-        MasterKey master = Keyring.open(session.volume().getKeyring().toByteArray(), password);
+        this.keeper = new KeyKeeper(config, password, session);
+        VolumeKeys keys = keeper.keys();
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
         var names =
                 new NamespaceWriter(
@@ -195,7 +197,7 @@ public final class ClientStack implements AutoCloseable {
                 new BufferedFileData(
                         dataConfig(),
                         io,
-                        master,
+                        keys,
                         names::areTruncationsKnownElseSend,
                         blocking,
                         timer);
@@ -220,7 +222,7 @@ public final class ClientStack implements AutoCloseable {
                         notifier,
                         kernel);
         this.checked = new CheckedFileSystem(vfs, session);
-        this.blockParts = new BlockParts(checked, session, locks, io, master, blocking);
+        this.blockParts = new BlockParts(checked, session, locks, io, keys, blocking);
         serving = true;
     }
 
@@ -429,9 +431,19 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public MountReport report() {
-            return serving
-                    ? accesses.addTo(nodes.missed().addTo(inspector.report()))
-                    : MountReport.getDefaultInstance();
+            if (!serving) {
+                return MountReport.getDefaultInstance();
+            }
+            return accesses.addTo(nodes.missed().addTo(inspector.report())).toBuilder()
+                    .setKeyGeneration(keeper.keys().generation())
+                    .build();
+        }
+
+        @Override
+        public void onKeys(NewestKeys keys) {
+            if (serving) {
+                keeper.onKeys(keys.getGeneration(), keys.getSlot());
+            }
         }
 
         @Override
@@ -560,13 +572,13 @@ public final class ClientStack implements AutoCloseable {
 
     /** A mount may run for longer than a certificate is good. */
     private void keepCertificate() {
-        var keeper =
+        var renewer =
                 new CertificateKeeper(
                         this::tls,
                         config.cert(),
                         CertificateKeeper.over(control),
                         transport,
                         blocking);
-        closers.push(keeper::close);
+        closers.push(renewer::close);
     }
 }

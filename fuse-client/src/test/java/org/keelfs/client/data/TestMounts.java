@@ -7,13 +7,14 @@ import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.crypto.MasterKey;
+import org.keelfs.crypto.VolumeKeys;
 
 /** Mounts of one volume on a {@link MemoryCluster}, which ends with them. */
 final class TestMounts implements AutoCloseable {
     private static final int MIB = 1 << 20;
 
     private final MemoryCluster cluster;
-    private final MasterKey master = MasterKey.random();
+    private final VolumeKeys master = VolumeKeys.of(MasterKey.random());
     private final List<BufferedFileData> mounts = new ArrayList<>();
     private final List<ChunkIo> clients = new ArrayList<>();
 

@@ -19,6 +19,7 @@ import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
+import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.InodeId;
 
 class WriteBufferTest {
@@ -41,7 +42,7 @@ class WriteBufferTest {
         var parts =
                 new DataParts(
                         clients,
-                        new ChunkKeys(MasterKey.random()),
+                        new ChunkKeys(VolumeKeys.of(MasterKey.random())),
                         new SectorCipher(),
                         new CleanCache(pool),
                         pool,

@@ -17,6 +17,7 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.crypto.ChunkKey;
 import org.keelfs.crypto.DamagedSectorException;
+import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -51,7 +52,7 @@ public final class BytesAlone {
 
     private final BufferPool pool = new BufferPool("runs", 64 << 20);
     private final SectorCipher cipher = new SectorCipher();
-    private final ChunkKey key = ChunkKey.random();
+    private final ChunkKey key = MasterKey.random().newChunkKey();
     private final ByteBuffer plain = ByteBuffer.allocateDirect(RUN * SECTOR);
     private final List<RpcClient> nodes = new ArrayList<>();
     private final List<FileChannel> logs = new ArrayList<>();

@@ -67,6 +67,7 @@ public final class AuditedCalls {
                     RpcMethod.ADD_MEMBER,
                     RpcMethod.LIST_PEOPLE,
                     RpcMethod.RESOLVE_NAMES,
+                    RpcMethod.READ_KEYS,
                     RpcMethod.WHO_AM_I);
 
     private final AuditLog log;

@@ -1,11 +1,13 @@
 package org.keelfs.metadata.command;
 
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.MessageLimits;
 
@@ -14,9 +16,17 @@ import org.keelfs.wire.MessageLimits;
  *
  * @param keyring its master key, encrypted; not to be changed
  * @param uid owner of the root directory
+ * @param owner of a private volume; else null
  */
 public record CreateVolumeCommand(
-        String name, int chunkBytes, int replicas, byte[] keyring, int uid, int gid, long timeNs)
+        String name,
+        int chunkBytes,
+        int replicas,
+        byte[] keyring,
+        int uid,
+        int gid,
+        long timeNs,
+        @Nullable VolumeOwner owner)
         implements MetadataCommand<VolumeRow> {
     private static final int CHUNK_BYTES_MIN = 1 << 20;
     private static final int CHUNK_BYTES_MAX = 64 << 20;
@@ -25,6 +35,18 @@ public record CreateVolumeCommand(
 
     /** Command lines, /etc/fstab and configuration files hold such a name without quotes. */
     private static final String NAMES = "[A-Za-z0-9][A-Za-z0-9._-]{0,63}";
+
+    /** Makes a volume with a password. */
+    public CreateVolumeCommand(
+            String name,
+            int chunkBytes,
+            int replicas,
+            byte[] keyring,
+            int uid,
+            int gid,
+            long timeNs) {
+        this(name, chunkBytes, replicas, keyring, uid, gid, timeNs, null);
+    }
 
     @Override
     public VolumeRow apply(Tables tables) {
@@ -55,7 +77,7 @@ public record CreateVolumeCommand(
         }
         int id = Math.toIntExact(tables.draw(Counter.VOLUME));
         var root = RootDirectory.create(tables, id, uid, gid, ROOT_MODE, timeNs);
-        VolumeRow row = new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id());
+        VolumeRow row = new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id(), owner);
         tables.putVolume(row);
         return row;
     }

@@ -8,6 +8,7 @@ import java.util.TreeSet;
 import org.keelfs.namespace.AuthorityTables;
 import org.keelfs.namespace.CertificateRow;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
@@ -29,7 +30,9 @@ final class KnownCertificates {
      */
     KnownCertificates(Tables tables, List<PeerIdentity> connected) {
         this.rows = tables.authority();
-        tables.revocations().forEach(row -> revokedUntilMs.put(row.name(), row.untilMs()));
+        tables.revocations().stream()
+                .filter(row -> !row.name().startsWith(RevocationRow.OF_KEYS))
+                .forEach(row -> revokedUntilMs.put(row.name(), row.untilMs()));
         for (NodeRow node : tables.nodes()) {
             inUse.put(node.name(), status(Role.NODE, 0));
         }

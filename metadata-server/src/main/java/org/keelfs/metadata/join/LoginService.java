@@ -126,7 +126,8 @@ public final class LoginService {
         var reply =
                 JoinReply.newBuilder()
                         .setAuthority(IssuedCertificates.encoded(authority.certificate()))
-                        .setWallet(ByteString.copyFrom(user.wallet()));
+                        .setWallet(ByteString.copyFrom(user.wallet()))
+                        .setOtherCopy(user.otherCopy());
         if (!request.getClientKey().isEmpty()) {
             if (!user.hasPassword()) {
                 throw new IOException("the first login has to set a password");

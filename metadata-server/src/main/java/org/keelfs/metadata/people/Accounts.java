@@ -13,13 +13,16 @@ import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.GroupRow;
 import org.keelfs.namespace.HostRow;
+import org.keelfs.namespace.MemberRow;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.MessageLimits;
 
 /** Tells the rights of hosts and people from their rows. Valid during one read of the tables. */
 public final class Accounts {
@@ -49,12 +52,14 @@ public final class Accounts {
     }
 
     /** The rights of a certificate's holder in a volume. Null: the holder has none. */
-    public @Nullable SessionRights rightsOf(PeerIdentity holder, String volume) {
+    public @Nullable SessionRights rightsOf(PeerIdentity holder, VolumeRow volume) {
         if (holder.role() == Role.PERSON) {
             PersonRow person = personOf(holder);
             return person == null ? null : rightsOf(person, volume);
         }
-        return holder.mayUse(volume) ? rightsOfHost(holder.commonName(), holder.account()) : null;
+        return holder.mayUse(volume.name()) && !volume.isPrivate()
+                ? rightsOfHost(holder.commonName(), holder.account())
+                : null;
     }
 
     /**
@@ -62,7 +67,7 @@ public final class Accounts {
      * keyring, which would let her guess the volume's password.
      */
     public @Nullable VolumeRow visible(PeerIdentity holder, VolumeRow volume) {
-        if (holder.role() != Role.ADMIN && rightsOf(holder, volume.name()) == null) {
+        if (holder.role() != Role.ADMIN && rightsOf(holder, volume) == null) {
             return null;
         }
         if (holder.role() != Role.PERSON) {
@@ -86,15 +91,16 @@ public final class Accounts {
     }
 
     /** The highest role that she or one of her groups has, with her ids. Null: there is no role. */
-    @Nullable SessionRights rightsOf(PersonRow person, String volume) {
-        VolumeRole highest = rows.role(person.name(), volume);
+    @Nullable SessionRights rightsOf(PersonRow person, VolumeRow volume) {
+        MemberRow member = memberOf(person, volume);
+        VolumeRole highest = member == null ? roleOf(person.name(), volume) : member.role();
         IntStream.Builder gids = IntStream.builder().add(person.uid());
         for (String name : person.groups()) {
             GroupRow group = rows.group(name);
             if (group != null) {
                 gids.add(group.gid());
             }
-            VolumeRole role = rows.role(name, volume);
+            VolumeRole role = roleOf(name, volume);
             if (role != null && (highest == null || role.compareTo(highest) > 0)) {
                 highest = role;
             }
@@ -106,6 +112,36 @@ public final class Accounts {
                         IdRanges.of(person.uid()),
                         IdRanges.of(gids.build().toArray()),
                         person.uid());
+    }
+
+    /** Roles have no effect in a private volume. */
+    private @Nullable VolumeRole roleOf(String name, VolumeRow volume) {
+        return volume.isPrivate() ? null : rows.role(name, volume.name());
+    }
+
+    /** Her row in a private volume, or null. */
+    @Nullable MemberRow memberOf(PersonRow person, VolumeRow volume) {
+        MemberRow member = volume.isPrivate() ? rows.member(volume.id(), person.name()) : null;
+        return member != null && member.account().equals(person.account()) ? member : null;
+    }
+
+    /** The highest generation that a private volume ever had, also before a restore. */
+    int lastGeneration(VolumeOwner owner) {
+        return Math.clamp(
+                revokedUntilMs(owner.revocation()),
+                owner.generation(),
+                MessageLimits.GENERATIONS_MAX);
+    }
+
+    /** Whether a restore has undone a change of the keys. The rows may then name former members. */
+    boolean hasOldKeys(VolumeRow volume) {
+        VolumeOwner owner = volume.owner();
+        return owner != null && lastGeneration(owner) > owner.generation();
+    }
+
+    /** Whether a person with a right in the volume has a key slot that she may use. */
+    boolean hasKey(String user, VolumeRow volume) {
+        return volume.isPrivate() ? !hasOldKeys(volume) : rows.slot(user, volume.name()) != null;
     }
 
     /**

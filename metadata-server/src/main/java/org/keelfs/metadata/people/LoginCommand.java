@@ -1,6 +1,9 @@
 package org.keelfs.metadata.people;
 
+import com.google.protobuf.ByteString;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.SequencedMap;
 import java.util.Set;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -20,11 +23,16 @@ import org.keelfs.wire.proto.MetadataProto.LoginRequest;
  */
 public record LoginCommand(LoginRequest request, byte[] checked, long nowMs)
         implements MetadataCommand<LoginCommand.LoggedIn> {
+    /** Recovery codes of one user that work. Each reset of her password can add one. */
+    private static final int COPIES_MAX = 8;
+
     /**
      * @param holder for her certificate
      * @param hasPassword false: she has shown her token, and has set no password yet
+     * @param otherCopy the recovery copy that she has asked for, or empty
      */
-    public record LoggedIn(PeerIdentity holder, byte[] wallet, boolean hasPassword) {}
+    public record LoggedIn(
+            PeerIdentity holder, byte[] wallet, boolean hasPassword, ByteString otherCopy) {}
 
     @Override
     public LoggedIn apply(Tables tables) {
@@ -48,13 +56,22 @@ public record LoginCommand(LoginRequest request, byte[] checked, long nowMs)
                         issuedMs,
                         Set.of(),
                         person.account());
-        return new LoggedIn(holder, next.wallet(), next.tokenUntilMs() == 0);
+        return new LoggedIn(
+                holder,
+                next.wallet(),
+                next.tokenUntilMs() == 0,
+                next.copies().getOrDefault(request.getOtherCopy(), ByteString.EMPTY));
     }
 
     private LoginRow changed(LoginRow login, long issuedMs) {
         byte[] wallet = request.getNewWallet().toByteArray();
         if (request.getNewProof().isEmpty()) {
-            return new LoginRow(login.proofHash(), login.wallet(), login.tokenUntilMs(), issuedMs);
+            return new LoginRow(
+                    login.proofHash(),
+                    login.wallet(),
+                    login.tokenUntilMs(),
+                    issuedMs,
+                    login.copies());
         }
         // A repeated request finds its own wallet.
         if (!Arrays.equals(login.wallet(), request.getOldWallet().toByteArray())
@@ -62,6 +79,19 @@ public record LoginCommand(LoginRequest request, byte[] checked, long nowMs)
             throw new FsException(
                     Errno.EACCES, "the wallet has changed meanwhile: run the command again");
         }
-        return new LoginRow(Accounts.hashOf(request.getNewProof()), wallet, 0, issuedMs);
+        return new LoginRow(
+                Accounts.hashOf(request.getNewProof()), wallet, 0, issuedMs, changedCopies(login));
+    }
+
+    private SequencedMap<ByteString, ByteString> changedCopies(LoginRow login) {
+        var copies = new LinkedHashMap<>(login.copies());
+        copies.remove(request.getOtherCopy());
+        if (request.hasNewCopy()) {
+            copies.putLast(request.getNewCopy().getId(), request.getNewCopy().getWallet());
+        }
+        if (copies.size() > COPIES_MAX) {
+            var _ = copies.pollFirstEntry();
+        }
+        return copies;
     }
 }

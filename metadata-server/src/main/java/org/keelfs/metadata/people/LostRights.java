@@ -66,9 +66,9 @@ final class LostRights {
         if (person == null
                 || volume == null
                 || accounts.isDisabled(person)
-                || tables.people().slot(person.name(), volume.name()) == null) {
+                || !accounts.hasKey(person.name(), volume)) {
             return null;
         }
-        return accounts.rightsOf(person, volume.name());
+        return accounts.rightsOf(person, volume);
     }
 }

@@ -7,6 +7,7 @@ import org.keelfs.metadata.command.OpenSessionCommand;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 
 /**
@@ -22,11 +23,22 @@ public record OpenWithRightsCommand(
     @Override
     public OpenSessionCommand.NewSession apply(Tables tables) {
         var accounts = new Accounts(tables);
-        SessionRights rights = accounts.rightsOf(holder, volume);
-        if (rights == null) {
+        VolumeRow row =
+                tables.volumes().stream()
+                        .filter(each -> each.name().equals(volume))
+                        .findAny()
+                        .orElse(null);
+        SessionRights rights = row == null ? null : accounts.rightsOf(holder, row);
+        if (row == null || rights == null) {
             throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");
         }
-        if (rights.isPerson() && tables.people().slot(holder.user(), volume) == null) {
+        if (accounts.hasOldKeys(row)) {
+            throw new FsException(
+                    Errno.EACCES,
+                    "a restore of the metadata has brought back older keys of '%s'; its owner runs `keelfs volume rekey %1$s`"
+                            .formatted(volume));
+        }
+        if (rights.isPerson() && !accounts.hasKey(holder.user(), row)) {
             throw new FsException(
                     Errno.EACCES,
                     "%s has no key of the volume '%s'; `keelfs volume grant` gives one"

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.people;
 
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeSet;
@@ -19,6 +20,7 @@ import org.keelfs.namespace.LoginRow;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RightsCodec;
@@ -82,7 +84,10 @@ final class PeopleEdit {
         }
     }
 
-    /** Ends her logins. Her wallet is lost with the password. A disabled user stays disabled. */
+    /**
+     * Ends her logins. Her wallet is lost with the password. Its recovery copies and her slots of
+     * private volumes stay. A disabled user stays disabled.
+     */
     void resetPassword() {
         PersonRow person = person();
         if (!accounts.isDisabled(person)) {
@@ -93,7 +98,15 @@ final class PeopleEdit {
         grantKeys();
     }
 
+    /** Her wallet goes with her, and it may have the only key of a private volume. */
     void removeUser() {
+        List<VolumeRow> owned = new Members(tables).ownedBy(person().account());
+        if (!owned.isEmpty()) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "'%s' owns the private volume '%s': remove it first, or disable her"
+                            .formatted(name, owned.getFirst().name()));
+        }
         long _ = revoke(person());
         rows.deletePerson(name);
     }
@@ -118,13 +131,15 @@ final class PeopleEdit {
         if (token.getProof().size() != PROOF_BYTES) {
             throw new FsException(Errno.EINVAL, "the token is missing");
         }
+        LoginRow last = rows.login(name);
         rows.putLogin(
                 name,
                 new LoginRow(
                         Accounts.hashOf(token.getProof()),
                         token.getWallet().toByteArray(),
                         nowMs + TOKEN_MS,
-                        0));
+                        0,
+                        last == null ? new LinkedHashMap<>() : last.copies()));
     }
 
     void grantKeys() {
@@ -292,8 +307,18 @@ final class PeopleEdit {
     }
 
     private void requireVolume(String volume) {
-        if (tables.volumes().stream().noneMatch(row -> row.name().equals(volume))) {
-            throw new FsException(Errno.ENOENT, "there is no volume '" + volume + "'");
+        VolumeRow found =
+                tables.volumes().stream()
+                        .filter(row -> row.name().equals(volume))
+                        .findAny()
+                        .orElseThrow(
+                                () ->
+                                        new FsException(
+                                                Errno.ENOENT,
+                                                "there is no volume '" + volume + "'"));
+        if (found.isPrivate()) {
+            throw new FsException(
+                    Errno.EPERM, "'" + volume + "' is private: only its owner shares it");
         }
     }
 }

@@ -165,7 +165,7 @@ public final class PeopleLists {
         }
         var reply = WhoAmIReply.newBuilder().setUser(status(person));
         for (VolumeRow volume : tables.volumes()) {
-            SessionRights rights = accounts.rightsOf(person, volume.name());
+            SessionRights rights = accounts.rightsOf(person, volume);
             if (rights != null) {
                 reply.addRoles(status(new RoleRow(person.name(), volume.name(), rights.role())));
             }

@@ -1,9 +1,11 @@
 package org.keelfs.metadata.people;
 
+import java.security.SecureRandom;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +27,10 @@ import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
@@ -43,6 +49,9 @@ import org.slf4j.LoggerFactory;
 public final class PeopleService {
     private static final Logger LOG = LoggerFactory.getLogger(PeopleService.class);
 
+    /** As the message allows. */
+    private static final int MOUNTS_SHOWN_MAX = 16;
+
     private final MetadataLog log;
     private final Executor executor;
     private final Clock clock;
@@ -50,6 +59,8 @@ public final class PeopleService {
     private final LeaseDriver leases;
     private final MetadataGroup group;
     private final Issuing issuing;
+    private final long leaseTermNs;
+    private final long startNs;
 
     /**
      * What this service needs of the certificates.
@@ -68,7 +79,10 @@ public final class PeopleService {
             Sessions sessions,
             LeaseDriver leases,
             MetadataGroup group,
-            Issuing issuing) {
+            Issuing issuing,
+            int leaseTermMs) {
+        this.leaseTermNs = TimeUnit.MILLISECONDS.toNanos(leaseTermMs);
+        this.startNs = context.clock().nanoTime();
         this.log = context.log();
         this.executor = context.executor();
         this.clock = context.clock();
@@ -81,6 +95,8 @@ public final class PeopleService {
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
         routes.add(RpcMethod.CHANGE_PEOPLE, ChangePeopleRequest.parser(), this::change);
+        routes.add(RpcMethod.READ_KEYS, ReadKeysRequest.parser(), this::readKeys);
+        routes.add(RpcMethod.CHANGE_KEYS, ChangeKeysRequest.parser(), this::changeKeys);
         routes.add(RpcMethod.LIST_PEOPLE, ListPeopleRequest.parser(), this::list);
         routes.add(
                 RpcMethod.RESOLVE_NAMES,
@@ -92,9 +108,18 @@ public final class PeopleService {
                 (rpc, _) -> rpc.reply(read(lists -> lists.whoIs(rpc.peer().identity()))));
     }
 
-    /** Begins a term. The last leader may have failed between a change and its evictions. */
-    public void start() {
+    /**
+     * Ends the sessions that have lost a right. An earlier leader may have failed between a change
+     * and its evictions.
+     */
+    public void evictLost() {
         int _ = evictLost("");
+    }
+
+    /** A node has brought back revocations that the tables had lost. */
+    public void onRestoredRevocations() {
+        issuing.refuseRevoked().run();
+        evictLost();
     }
 
     private <T> T read(Function<PeopleLists, T> reader) {
@@ -160,6 +185,73 @@ public final class PeopleService {
                                         fail(rpc, failure);
                                     }
                                 });
+    }
+
+    private void readKeys(RpcRequest rpc, ReadKeysRequest request) {
+        try {
+            rpc.reply(
+                    log.read(
+                            tables -> {
+                                var members = new Members(tables);
+                                Members.Membership asking =
+                                        members.require(rpc.peer().identity(), request.getVolume());
+                                return members.describe(asking)
+                                        .addAllMountsBehind(mountsBehind(asking))
+                                        .build();
+                            }));
+        } catch (FsException e) {
+            rpc.reply(
+                    ReadKeysReply.newBuilder()
+                            .setErrno(e.errno().number())
+                            .setMessage(String.valueOf(e.getMessage()))
+                            .build());
+        }
+    }
+
+    /**
+     * The mounts that may still write under older keys. A silent one has no lease after its term,
+     * and gets the keys with its next renewal.
+     */
+    private List<String> mountsBehind(Members.Membership asking) {
+        return sessions.all().stream()
+                .filter(each -> each.volume() == asking.volume().id() && leases.isOpen(each.id()))
+                .filter(each -> each.keyGeneration() < asking.owner().generation())
+                .filter(each -> clock.nanoTime() - each.heardNs(startNs) < leaseTermNs)
+                .limit(MOUNTS_SHOWN_MAX)
+                .map(Session::description)
+                .toList();
+    }
+
+    private void changeKeys(RpcRequest rpc, ChangeKeysRequest request) {
+        var command =
+                new ChangeKeysCommand(
+                        rpc.peer().identity(),
+                        request,
+                        new SecureRandom().nextLong(),
+                        clock.wallNs());
+        var _ =
+                log.submitSynced(command)
+                        .whenCompleteAsync(
+                                (advanced, failure) -> {
+                                    if (failure == null) {
+                                        if (advanced) {
+                                            issuing.refuseRevoked().run();
+                                        }
+                                        if (request.hasSet()) {
+                                            evictLost();
+                                        }
+                                        rpc.reply(ChangeKeysReply.getDefaultInstance());
+                                    } else if (Futures.cause(failure) instanceof FsException e) {
+                                        rpc.reply(
+                                                ChangeKeysReply.newBuilder()
+                                                        .setErrno(e.errno().number())
+                                                        .setMessage(String.valueOf(e.getMessage()))
+                                                        .build());
+                                    } else {
+                                        fail(rpc, failure);
+                                    }
+                                },
+                                executor);
     }
 
     private @Nullable String accountFor(ChangePeopleRequest request) {

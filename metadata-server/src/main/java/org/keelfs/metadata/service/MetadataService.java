@@ -31,6 +31,8 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.AUDIT_VERIFY,
                     RpcMethod.REVOKE,
                     RpcMethod.CHANGE_PEOPLE,
+                    RpcMethod.READ_KEYS,
+                    RpcMethod.CHANGE_KEYS,
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);
 

@@ -23,6 +23,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
+import org.keelfs.metadata.people.Members;
 import org.keelfs.metadata.people.OpenWithRightsCommand;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
@@ -38,6 +39,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
@@ -233,8 +235,7 @@ public final class SessionService {
     }
 
     private @Nullable SessionRights rightsOf(RpcRequest rpc, VolumeRow volume) {
-        return log.read(
-                tables -> new Accounts(tables).rightsOf(rpc.peer().identity(), volume.name()));
+        return log.read(tables -> new Accounts(tables).rightsOf(rpc.peer().identity(), volume));
     }
 
     private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
@@ -260,9 +261,13 @@ public final class SessionService {
                     opened.volume().name(),
                     more);
         }
+        NewestKeys keys = newestKeys(rpc, session, 0);
+        // The mount takes these keys before it uses the session.
+        session.onKeys(keys.getGeneration(), clock.nanoTime());
         rpc.reply(
                 OpenSessionReply.newBuilder()
                         .setSession(id.value())
+                        .setKeys(keys)
                         .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())
                         .setRenewMs(terms.renewMs())
@@ -272,6 +277,16 @@ public final class SessionService {
                         .setServerIncarnation(incarnation)
                         .setInodePool(Wire.encode(opened.session().pool()))
                         .build());
+    }
+
+    /** The slot of a session's holder, if it has a later generation than this one. */
+    private NewestKeys newestKeys(RpcRequest rpc, Session session, int known) {
+        return session.rights().isPerson()
+                ? log.read(
+                        tables ->
+                                new Members(tables)
+                                        .newestKeys(rpc.peer().identity(), session.volume(), known))
+                : NewestKeys.getDefaultInstance();
     }
 
     /** A renewal over a second connection must not draw the recalls to it. */
@@ -320,6 +335,7 @@ public final class SessionService {
         if (request.hasReport()) {
             session.activity().onReport(request.getReport(), System.nanoTime(), serverTimeMs());
         }
+        session.onKeys(request.getReport().getKeyGeneration(), clock.nanoTime());
         boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
         if (!leases.renew(session.id(), request.getProgress(), reclaimed)) {
             rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
@@ -328,6 +344,7 @@ public final class SessionService {
         layouts.resumeParked();
         var reply =
                 RenewReply.newBuilder()
+                        .setKeys(newestKeys(rpc, session, request.getReport().getKeyGeneration()))
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)

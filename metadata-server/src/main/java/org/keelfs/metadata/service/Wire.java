@@ -82,6 +82,7 @@ final class Wire {
                 .setReplicas(row.replicas())
                 .setKeyring(ByteString.copyFrom(row.keyring()))
                 .setRoot(row.root().value())
+                .setOwner(row.owner() == null ? "" : row.owner().user())
                 .build();
     }
 }

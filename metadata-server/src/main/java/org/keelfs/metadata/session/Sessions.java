@@ -56,6 +56,10 @@ public final class Sessions {
         private final SessionRights rights;
         private final List<RpcPeer> peers = new ArrayList<>(2);
         private final MountActivity activity = new MountActivity();
+        private int keyGeneration;
+
+        /** Null until the session is heard in this term. */
+        private @Nullable Long heardNs;
 
         private Session(SessionRow row) {
             id = row.id();
@@ -81,6 +85,24 @@ public final class Sessions {
 
         public SessionRights rights() {
             return rights;
+        }
+
+        /**
+         * The mount is heard, and writes under this generation of a private volume's keys or a
+         * later one.
+         */
+        public void onKeys(int generation, long nowNs) {
+            keyGeneration = Math.max(keyGeneration, generation);
+            heardNs = nowNs;
+        }
+
+        public int keyGeneration() {
+            return keyGeneration;
+        }
+
+        /** When {@link #onKeys} was called last, or else the given time. */
+        public long heardNs(long otherwise) {
+            return heardNs == null ? otherwise : heardNs;
         }
 
         /** The last report of the mount. */

@@ -1,0 +1,138 @@
+package org.keelfs.crypto;
+
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import javax.crypto.AEADBadTagException;
+import javax.crypto.SecretKey;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+
+/**
+ * The keys that a client has of its volume. Those of a private volume grow by one generation at
+ * each revocation: writers use the newest one, and readers need all. Thread-safe.
+ */
+public final class VolumeKeys {
+    private static final int GENERATION_BYTES = Short.BYTES;
+    private static final int TEXT_AT = GENERATION_BYTES + AesGcm.NONCE_BYTES;
+
+    /** Bytes that {@link #encrypt} adds. */
+    public static final int OVERHEAD_BYTES = TEXT_AT + AesGcm.TAG_BYTES;
+
+    private static final byte[] VALUES = Labels.of("keelfs value");
+
+    /** Null for a volume with a password. */
+    private final @Nullable Runnable fetch;
+
+    private volatile MasterKey master;
+
+    /** The newest generation that is known to exist. */
+    private volatile int announced;
+
+    private VolumeKeys(MasterKey master, @Nullable Runnable fetch) {
+        this.master = master;
+        this.fetch = fetch;
+    }
+
+    /** The keys of a volume with a password. */
+    public static VolumeKeys of(MasterKey master) {
+        return new VolumeKeys(master, null);
+    }
+
+    /**
+     * The keys of a private volume.
+     *
+     * @param fetch asks the server for the newest keys and calls {@link #learn}; may wait and throw
+     */
+    public static VolumeKeys ofPrivate(MasterKey master, Runnable fetch) {
+        return new VolumeKeys(master, fetch);
+    }
+
+    /** Whether the volume is private. The client's own secret decides this, and no server. */
+    public boolean isPrivate() {
+        return fetch != null;
+    }
+
+    /** The key with all generations that are known now. */
+    public MasterKey master() {
+        return master;
+    }
+
+    /** The same for a writer. EIO while the newest generation is missing. */
+    public MasterKey masterForWrites() {
+        int needed = announced;
+        MasterKey known = master;
+        if (known.generation() < needed) {
+            throw new FsException(
+                    Errno.EIO,
+                    "the volume has new keys that this client cannot open: accept a new token, and mount again");
+        }
+        return known;
+    }
+
+    /** The newest generation that is known, from 0. */
+    public int generation() {
+        return master.generation();
+    }
+
+    /** Takes more generations. Fewer ones, and those of another volume, change nothing. */
+    public synchronized void learn(MasterKey next) {
+        if (next.generation() > master.generation()
+                && MessageDigest.isEqual(next.bytes(), master.bytes())) {
+            master = next;
+        }
+    }
+
+    /** A generation exists. Writes fail unless it is known, or until it is. */
+    public synchronized void announce(int generation) {
+        announced = Math.max(announced, generation);
+    }
+
+    /**
+     * Whether there is a later generation than one that has failed to decrypt. May ask the server,
+     * and waits for that. EIO without an answer, because a wrong tag then tells nothing.
+     */
+    public boolean hasLaterThan(int tried) {
+        if (fetch != null && generation() <= tried) {
+            fetch.run();
+        }
+        return generation() > tried;
+    }
+
+    /** Encrypts a short text under the newest generation, by AES-256-GCM with a random nonce. */
+    public byte[] encrypt(byte[] text, byte[] associated) {
+        MasterKey key = masterForWrites();
+        byte[] nonce = AesGcm.random(AesGcm.NONCE_BYTES);
+        return ByteBuffer.allocate(text.length + OVERHEAD_BYTES)
+                .putShort((short) key.generation())
+                .put(nonce)
+                .put(AesGcm.encrypt(valueKey(key, key.generation()), nonce, associated, text))
+                .array();
+    }
+
+    /** Reverses {@link #encrypt}. May wait for a later generation. EIO for forged bytes. */
+    public byte[] decrypt(byte[] encrypted, byte[] associated) {
+        if (encrypted.length < OVERHEAD_BYTES) {
+            throw new FsException(Errno.EIO, "a stored value is not encrypted");
+        }
+        int generation = Short.toUnsignedInt(ByteBuffer.wrap(encrypted).getShort());
+        if (!hasLaterThan(generation - 1)) {
+            throw new FsException(
+                    Errno.EIO, "a stored value needs an unknown generation of the keys");
+        }
+        try {
+            return AesGcm.decrypt(
+                    valueKey(master, generation),
+                    Arrays.copyOfRange(encrypted, GENERATION_BYTES, TEXT_AT),
+                    associated,
+                    Arrays.copyOfRange(encrypted, TEXT_AT, encrypted.length));
+        } catch (AEADBadTagException e) {
+            throw new FsException(Errno.EIO, "a stored value has a wrong tag", e);
+        }
+    }
+
+    private static SecretKey valueKey(MasterKey key, int generation) {
+        return AesGcm.key(Hkdf.derive(key.salt(generation), key.bytes(), VALUES));
+    }
+}

@@ -1,0 +1,112 @@
+package org.keelfs.client.mount;
+
+import com.google.protobuf.ByteString;
+import java.nio.charset.StandardCharsets;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.crypto.Keyring;
+import org.keelfs.crypto.PrivateKeys;
+import org.keelfs.crypto.SlotSecret;
+import org.keelfs.crypto.VolumeKeys;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Opens the keys of a client's volume, and follows their generations. Thread-safe. */
+final class KeyKeeper {
+    private static final Logger LOG = LoggerFactory.getLogger(KeyKeeper.class);
+
+    private final String volume;
+    private final MetadataSession session;
+    private final SeenKeys seen;
+
+    /** Null for a volume with a password. */
+    private final @Nullable SlotSecret secret;
+
+    private final VolumeKeys keys;
+
+    /**
+     * Opens the keys. EKEYREJECTED for keys that this client cannot open, or must not use.
+     *
+     * @param password of the volume, or the text of a {@link SlotSecret}
+     */
+    KeyKeeper(MountConfig config, byte[] password, MetadataSession session) {
+        this.volume = config.volume();
+        this.session = session;
+        this.seen = SeenKeys.beside(config.cert(), volume);
+        this.secret = SlotSecret.parse(new String(password, StandardCharsets.UTF_8));
+        if (secret == null) {
+            seen.requireNoEarlierVolume(null);
+            if (!session.volume().getOwner().isEmpty()) {
+                throw noKey();
+            }
+            this.keys =
+                    VolumeKeys.of(
+                            Keyring.open(session.volume().getKeyring().toByteArray(), password));
+        } else {
+            if (config.allowOther()) {
+                throw new FsException(
+                        Errno.EINVAL, "a private volume cannot be mounted with allow_other");
+            }
+            this.keys = VolumeKeys.ofPrivate(first(secret).masterKey(), this::fetch);
+        }
+    }
+
+    private PrivateKeys first(SlotSecret own) {
+        PrivateKeys opened = own.open(ask().getSlot(), volume);
+        if (opened == null) {
+            throw noKey();
+        }
+        seen.requireNoEarlierVolume(opened);
+        if (opened.generation() < seen.generation(opened)) {
+            throw new FsException(
+                    Errno.EKEYREJECTED,
+                    "the server has older keys of '%s' than this device has seen; its owner runs `keelfs volume rekey %1$s`"
+                            .formatted(volume));
+        }
+        seen.note(opened);
+        return opened;
+    }
+
+    private FsException noKey() {
+        return new FsException(
+                Errno.EKEYREJECTED,
+                "your secret does not open the volume '%s': run `keelfs login`, or accept a new token"
+                        .formatted(volume));
+    }
+
+    VolumeKeys keys() {
+        return keys;
+    }
+
+    private ReadKeysReply ask() {
+        var request = ReadKeysRequest.newBuilder().setVolume(volume).build();
+        return session.call(RpcMethod.READ_KEYS, _ -> request, ReadKeysReply.parser());
+    }
+
+    private void fetch() {
+        ReadKeysReply reply = ask();
+        onKeys(reply.getGeneration(), reply.getSlot());
+    }
+
+    /** The server has sent this client's slot. */
+    synchronized void onKeys(int generation, ByteString slot) {
+        if (secret == null || generation <= keys.generation()) {
+            return;
+        }
+        PrivateKeys opened = secret.open(slot, volume);
+        if (opened != null) {
+            keys.learn(opened.masterKey());
+        }
+        keys.announce(generation);
+        if (opened != null && keys.generation() == generation) {
+            seen.note(opened);
+        } else {
+            LOG.warn("The keys of generation {} cannot be opened: all writes fail", generation);
+        }
+    }
+}
