@@ -49,6 +49,7 @@
     <rocksdb.version>11.8.1</rocksdb.version>
     <selenium.version>4.53.0</selenium.version>
     <slf4j.version>2.0.19</slf4j.version>
+    <tink.version>1.24.0</tink.version>
 
     <!-- Error Prone: warnings off as a class, the chosen ones below are errors. -->
     <errorprone.checks>-XepDisableAllWarnings -XepExcludedPaths:.*/generated-(test-)?sources/.* -Xep:CheckReturnValue:ERROR -Xep:FutureReturnValueIgnored:ERROR -Xep:GuardedBy:ERROR -Xep:StaticGuardedByInstance:ERROR -Xep:FormatString:ERROR -Xep:ReferenceEquality:ERROR -Xep:UnusedVariable:ERROR -Xep:UnusedMethod:ERROR -Xep:UnusedNestedClass:ERROR -Xep:MissingOverride:ERROR -Xep:DefaultCharset:ERROR -Xep:IntLongMath:ERROR -Xep:NarrowingCompoundAssignment:ERROR -Xep:OperatorPrecedence:ERROR -Xep:WaitNotInLoop:ERROR -Xep:SynchronizeOnNonFinalField:ERROR -Xep:DoubleCheckedLocking:ERROR -Xep:NonAtomicVolatileUpdate:ERROR -Xep:LockNotBeforeTry:ERROR -Xep:StreamResourceLeak:ERROR -Xep:CatchAndPrintStackTrace:ERROR -Xep:Finally:ERROR -Xep:MissingFail:ERROR -Xep:ThreadJoinLoop:ERROR</errorprone.checks>
@@ -127,6 +128,15 @@
         <groupId>org.conscrypt</groupId>
         <artifactId>conscrypt-openjdk-uber</artifactId>
         <version>${conscrypt.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.google.crypto.tink</groupId>
+        <artifactId>tink</artifactId>
+        <version>${tink.version}</version>
+        <!-- Only AES-SIV is used, which needs no other library. -->
+        <exclusions>
+          <exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion>
+        </exclusions>
       </dependency>
       <dependency>
         <groupId>org.bouncycastle</groupId>

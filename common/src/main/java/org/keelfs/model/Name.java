@@ -11,6 +11,11 @@ public final class Name implements Comparable<Name> {
     /** NAME_MAX of limits.h. */
     public static final int BYTES_MAX = 255;
 
+    /**
+     * In a private volume: an encrypted name has up to 363 bytes, behind "user." for an attribute.
+     */
+    public static final int ENCRYPTED_BYTES_MAX = 368;
+
     private final byte[] bytes;
     private final int hash;
 

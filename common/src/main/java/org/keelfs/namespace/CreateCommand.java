@@ -47,6 +47,9 @@ public record CreateCommand(
     /** PATH_MAX of limits.h without its NUL. */
     public static final int TARGET_BYTES_MAX = 4095;
 
+    /** In a private volume, with room for a nonce and a tag. */
+    public static final int ENCRYPTED_TARGET_BYTES_MAX = TARGET_BYTES_MAX + 64;
+
     /** An inode with this mode, without a target, and with the device number 0. */
     public static CreateCommand of(InodeId parent, Name name, int mode) {
         return new CreateCommand(parent, name, mode, 0, 0, InodeRow.NO_TARGET, false, false, 0);
@@ -61,7 +64,7 @@ public record CreateCommand(
     @Override
     public InodeRow check(NamespaceTables tables, Origin origin) {
         FileType type = typeOrThrow();
-        requireTarget(type);
+        requireTarget(tables, origin, type);
         InodeRow directory = NamespaceReads.directory(tables, origin.volume(), parent);
         Caller caller = origin.caller();
         if (!unnamed) {
@@ -113,11 +116,16 @@ public record CreateCommand(
         }
     }
 
-    private void requireTarget(FileType type) {
+    private void requireTarget(NamespaceTables tables, Origin origin, FileType type) {
         if (type == FileType.SYMLINK && target.length == 0) {
             throw new FsException(Errno.ENOENT, "the target of a symlink is empty");
         }
-        if (target.length > TARGET_BYTES_MAX) {
+        if (!NamespaceReads.fits(
+                tables,
+                origin.volume(),
+                target.length,
+                TARGET_BYTES_MAX,
+                ENCRYPTED_TARGET_BYTES_MAX)) {
             throw new FsException(Errno.ENAMETOOLONG, "the target of a symlink is too long");
         }
     }

@@ -53,7 +53,7 @@ public final class NamespaceReads {
         if (name.equals(PARENT)) {
             return inode(tables, volume, row.parent());
         }
-        requireLength(name);
+        requireLength(tables, volume, name);
         EntryRow entry = tables.entry(directory, name);
         InodeRow found = entry == null ? null : tables.inode(entry.inode());
         if (found == null) {
@@ -79,7 +79,7 @@ public final class NamespaceReads {
     static @Nullable EntryRow find(
             NamespaceTables tables, InodeRow directory, Name name, Caller caller) {
         Permissions.require(tables, directory, caller, Modes.EXECUTE);
-        requireLength(name);
+        requireLength(tables, directory.volume(), name);
         if (directory.attributes().linkCount() == 0) {
             throw new FsException(Errno.ENOENT, "the directory is removed");
         }
@@ -96,11 +96,24 @@ public final class NamespaceReads {
         return row;
     }
 
-    private static void requireLength(Name name) {
+    /**
+     * Whether a name or a value of this many bytes is allowed. A private volume has the longer,
+     * encrypted forms.
+     */
+    static boolean fits(
+            NamespaceTables tables, int volume, int bytes, int plainMax, int encryptedMax) {
+        if (bytes <= plainMax) {
+            return true;
+        }
+        VolumeRow row = tables.volume(volume);
+        return row != null && row.isPrivate() && bytes <= encryptedMax;
+    }
+
+    private static void requireLength(NamespaceTables tables, int volume, Name name) {
         if (name.length() == 0) {
             throw new FsException(Errno.ENOENT, "the name is empty");
         }
-        if (name.length() > Name.BYTES_MAX) {
+        if (!fits(tables, volume, name.length(), Name.BYTES_MAX, Name.ENCRYPTED_BYTES_MAX)) {
             throw new FsException(Errno.ENAMETOOLONG, "a name has up to 255 bytes");
         }
         for (byte b : name.bytes()) {

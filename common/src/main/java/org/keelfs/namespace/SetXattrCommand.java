@@ -37,7 +37,15 @@ public record SetXattrCommand(InodeId inode, Name name, byte[] value, int flags,
     @Override
     public Plan check(NamespaceTables tables, Origin origin) {
         require((flags & ~(CREATE | REPLACE)) == 0, Errno.EINVAL, "unknown flags of setxattr");
-        require(value.length <= Xattrs.VALUE_BYTES_MAX, Errno.E2BIG, "the value is too long");
+        require(
+                NamespaceReads.fits(
+                        tables,
+                        origin.volume(),
+                        value.length,
+                        Xattrs.VALUE_BYTES_MAX,
+                        Xattrs.ENCRYPTED_VALUE_BYTES_MAX),
+                Errno.E2BIG,
+                "the value is too long");
         InodeRow row = NamespaceReads.inode(tables, origin.volume(), inode);
         Xattrs.requireMayChange(tables, row, name, origin.caller());
         boolean exists = tables.xattr(inode, name) != null;

@@ -16,6 +16,9 @@ public final class Xattrs {
     /** XATTR_SIZE_MAX of limits.h. */
     public static final int VALUE_BYTES_MAX = 64 * 1024;
 
+    /** In a private volume, with room for a nonce and a tag. */
+    public static final int ENCRYPTED_VALUE_BYTES_MAX = VALUE_BYTES_MAX + 64;
+
     /** XATTR_NAME_MAX of limits.h. */
     public static final int NAME_BYTES_MAX = 255;
 
@@ -46,6 +49,8 @@ public final class Xattrs {
     private static final String NO_USER_ATTRIBUTES =
             "only files and directories have user attributes";
 
+    private static final String NAME_LENGTH = "an attribute's name has 1 to 255 bytes";
+
     private Xattrs() {}
 
     /** Whether reading this attribute needs the right to read the file. */
@@ -68,6 +73,15 @@ public final class Xattrs {
     }
 
     static void requireMayChange(NamespaceTables tables, InodeRow row, Name name, Caller caller) {
+        require(
+                NamespaceReads.fits(
+                        tables,
+                        row.volume(),
+                        name.length(),
+                        NAME_BYTES_MAX,
+                        Name.ENCRYPTED_BYTES_MAX),
+                Errno.ERANGE,
+                NAME_LENGTH);
         Namespace namespace = namespaceOrThrow(name);
         require(
                 !row.hasFlag(InodeEdit.IMMUTABLE | InodeEdit.APPEND_ONLY),
@@ -113,9 +127,9 @@ public final class Xattrs {
 
     private static Namespace namespaceOrThrow(Name name) {
         require(
-                name.length() > 0 && name.length() <= NAME_BYTES_MAX,
+                name.length() > 0 && name.length() <= Name.ENCRYPTED_BYTES_MAX,
                 Errno.ERANGE,
-                "an attribute's name has 1 to 255 bytes");
+                NAME_LENGTH);
         for (Namespace namespace : Namespace.values()) {
             if (namespace.holds(name)) {
                 require(

@@ -26,7 +26,8 @@ public final class Diagnosis {
      *
      * @param config record of settings. It names the files with passwords and keys, and not what is
      *     in them.
-     * @param more other texts by name of their file, such as metrics
+     * @param more other texts by name of their file, such as metrics. A text "log.txt" replaces the
+     *     log.
      */
     public static byte[] zip(Record config, Map<String, String> more) throws IOException {
         var texts = new TreeMap<String, byte[]>();
@@ -34,7 +35,7 @@ public final class Diagnosis {
         texts.put("config.txt", settings(config).getBytes(StandardCharsets.UTF_8));
         texts.put("process.txt", process().getBytes(StandardCharsets.UTF_8));
         texts.put("threads.txt", threads());
-        texts.put("log.txt", RecentLog.read().getBytes(StandardCharsets.UTF_8));
+        texts.putIfAbsent("log.txt", RecentLog.read().getBytes(StandardCharsets.UTF_8));
         var bytes = new ByteArrayOutputStream();
         try (var zip = new ZipOutputStream(bytes)) {
             for (Map.Entry<String, byte[]> text : texts.entrySet()) {

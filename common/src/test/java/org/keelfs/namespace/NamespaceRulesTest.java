@@ -10,6 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
+import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
@@ -21,6 +22,26 @@ import org.keelfs.model.Name;
 class NamespaceRulesTest extends NamespaceFixture {
     @Nested
     class Names {
+        @Test
+        void ofAPrivateVolumeHaveRoomForTheirEncryption() {
+            tables.putVolume(
+                    tables.volume(VOLUME)
+                            .withOwner(new VolumeOwner("alice", "a", "r", 0, new byte[0])));
+            InodeId file = file("x".repeat(368));
+            refused(
+                    Errno.ENAMETOOLONG,
+                    create(InodeId.ROOT, "x".repeat(369), FileType.REGULAR, 0644));
+            done(symlink("s", 4095 + VolumeKeys.OVERHEAD_BYTES));
+            refused(Errno.ENAMETOOLONG, symlink("t", 4160));
+            done(
+                    setXattr(
+                            file,
+                            "user." + "x".repeat(363),
+                            new byte[65536 + VolumeKeys.OVERHEAD_BYTES]));
+            refused(Errno.ERANGE, setXattr(file, "user." + "x".repeat(364), new byte[0]));
+            refused(Errno.E2BIG, setXattr(file, "user.x", new byte[65601]));
+        }
+
         @Test
         void of255BytesAreFineAndLongerOnesAreTooLong() {
             file("x".repeat(255));

@@ -86,9 +86,11 @@ class MessageLimitsTest {
                             "RecordCertificatesRequest.certificates",
                             MessageLimits.RECORDED_CERTIFICATES_MAX),
                     Map.entry("JoinRequest.node_keys", MessageLimits.JOINING_NODES_MAX),
-                    Map.entry("CreateCommandValue.name", Name.BYTES_MAX),
-                    Map.entry("CreateCommandValue.target", CreateCommand.TARGET_BYTES_MAX),
-                    Map.entry("SetXattrCommandValue.value", Xattrs.VALUE_BYTES_MAX),
+                    Map.entry("CreateCommandValue.name", Name.ENCRYPTED_BYTES_MAX),
+                    Map.entry("AccessValue.name", Name.ENCRYPTED_BYTES_MAX),
+                    Map.entry(
+                            "CreateCommandValue.target", CreateCommand.ENCRYPTED_TARGET_BYTES_MAX),
+                    Map.entry("SetXattrCommandValue.value", Xattrs.ENCRYPTED_VALUE_BYTES_MAX),
                     Map.entry("RpcHeader.error", 3 * FrameCodec.ERROR_CHARS_MAX));
 
     private static Stream<Descriptor> withNested(Descriptor message) {

@@ -4,7 +4,6 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -286,7 +285,12 @@ final class VolumeFiles {
                 throw new FsException(Errno.EINVAL, "no '..' in the path of a volume: " + path);
             }
             if (!part.isEmpty() && !part.equals(".")) {
-                names.add(Name.of(part.getBytes(StandardCharsets.UTF_8)));
+                Name name = Name.of(part);
+                FsException.require(
+                        name.length() <= Name.BYTES_MAX,
+                        Errno.ENAMETOOLONG,
+                        "a name has more than 255 bytes");
+                names.add(name);
             }
         }
         return names;

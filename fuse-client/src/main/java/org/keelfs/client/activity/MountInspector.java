@@ -89,6 +89,7 @@ public final class MountInspector implements Inspector {
     private final Activity activity;
     private final WaitReasons reasons;
     private final LongSupplier certificateUntilMs;
+    private final boolean isPrivate;
     private final ObjectMapper json = new ObjectMapper();
 
     /** When an operation is logged next, {@link WaitingCall#waitedNs}. Used by one thread. */
@@ -99,6 +100,7 @@ public final class MountInspector implements Inspector {
     /**
      * @param directory where the volume is mounted
      * @param certificateUntilMs end of the mount's certificate, milliseconds since 1970
+     * @param isPrivate the reports and the log name no file and no program
      */
     public MountInspector(
             String host,
@@ -106,7 +108,9 @@ public final class MountInspector implements Inspector {
             String version,
             Activity activity,
             WaitReasons reasons,
-            LongSupplier certificateUntilMs) {
+            LongSupplier certificateUntilMs,
+            boolean isPrivate) {
+        this.isPrivate = isPrivate;
         this.host = host;
         this.directory = directory;
         this.version = version;
@@ -133,7 +137,8 @@ public final class MountInspector implements Inspector {
                                 activity.underWay().stream()
                                         .filter(each -> each.thread() != thread)
                                         .filter(each -> uid == 0 || each.uid() == uid)
-                                        .toList())
+                                        .toList(),
+                                true)
                         : processes(uid);
         try {
             return json.writeValueAsBytes(answer);
@@ -142,13 +147,13 @@ public final class MountInspector implements Inspector {
         }
     }
 
-    private List<Wait> waits(List<WaitingCall> operations) {
+    private List<Wait> waits(List<WaitingCall> operations, boolean named) {
         List<WaitingCall> longest =
                 operations.stream()
                         .sorted(Comparator.comparingLong(WaitingCall::waitedNs).reversed())
                         .limit(ANSWERS_MAX)
                         .toList();
-        List<String> why = reasons.explain(longest);
+        List<String> why = reasons.explain(longest, named);
         var waits = new ArrayList<Wait>();
         for (int i = 0; i < longest.size(); i++) {
             WaitingCall operation = longest.get(i);
@@ -156,9 +161,9 @@ public final class MountInspector implements Inspector {
             waits.add(
                     new Wait(
                             process,
-                            Processes.program(process),
+                            WaitReasons.program(process, named),
                             operation.what(),
-                            shortened(reasons.path(operation)),
+                            shortened(reasons.path(operation, named)),
                             operation.waitedNs() / 1_000_000 / 1e3,
                             shortened(why.get(i))));
         }
@@ -213,7 +218,7 @@ public final class MountInspector implements Inspector {
                         .limit(ANSWERS_MAX)
                         .toList();
         var next = new HashMap<Long, Long>();
-        List<Wait> waits = waits(old);
+        List<Wait> waits = waits(old, !isPrivate);
         for (int i = 0; i < waits.size(); i++) {
             WaitingCall operation = old.get(i);
             long dueNs = logAt.getOrDefault(operation.id(), NOTABLE_NS);

@@ -1,10 +1,10 @@
 package org.keelfs.client.activity;
 
 import java.util.List;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.quorum.ChunkIo;
@@ -22,7 +22,7 @@ public final class WaitReasons {
     private static final long SILENT_MS = 8_000;
 
     private final InodeId root;
-    private final MetadataCache names;
+    private final Function<InodeId, String> paths;
     private final FileLocks locks;
     private final ChunkIo chunks;
     private final BufferedFileData data;
@@ -31,18 +31,19 @@ public final class WaitReasons {
 
     /**
      * @param root the volume's root directory
+     * @param paths gives the path of an inode, as far as it is known
      * @param server asks the metadata server; null when it does not answer
      */
     public WaitReasons(
             InodeId root,
-            MetadataCache names,
+            Function<InodeId, String> paths,
             FileLocks locks,
             ChunkIo chunks,
             BufferedFileData data,
             Supplier<String> serverAddress,
             Supplier<@Nullable ExplainReply> server) {
         this.root = root;
-        this.names = names;
+        this.paths = paths;
         this.locks = locks;
         this.chunks = chunks;
         this.data = data;
@@ -50,19 +51,23 @@ public final class WaitReasons {
         this.server = server;
     }
 
-    /** One reason for each operation, in their order. Waits for the server, one second at most. */
-    List<String> explain(List<WaitingCall> operations) {
+    /**
+     * One reason for each operation, in their order. Waits for the server, one second at most.
+     *
+     * @param named false: files and programs appear only as numbers
+     */
+    List<String> explain(List<WaitingCall> operations, boolean named) {
         ExplainReply others = operations.isEmpty() ? null : server.get();
-        return operations.stream().map(operation -> explain(operation, others)).toList();
+        return operations.stream().map(operation -> explain(operation, others, named)).toList();
     }
 
-    private String explain(WaitingCall operation, @Nullable ExplainReply others) {
+    private String explain(WaitingCall operation, @Nullable ExplainReply others, boolean named) {
         InodeId inode = volumeInode(operation.inode());
         if (operation.isLock()) {
             int holder = locks.holderHere(inode);
             if (holder != 0) {
                 return "a lock of process %d (%s) on this host"
-                        .formatted(holder, Processes.program(holder));
+                        .formatted(holder, program(holder, named));
             }
         }
         String silent = chunks.awaitedNodes(inode);
@@ -76,10 +81,11 @@ public final class WaitReasons {
                         others.getBlockersList().stream()
                                 .filter(each -> each.getLock() == operation.isLock())
                                 .filter(each -> concerns(each, inode))
-                                .map(each -> describe(each, operation)),
+                                .map(each -> describe(each, operation, named)),
                         Stream.ofNullable(data.writeBackFailure(inode)),
                         // The operation may wait for another file, or for room in the buffer.
-                        others.getBlockersList().stream().map(each -> describe(each, operation)),
+                        others.getBlockersList().stream()
+                                .map(each -> describe(each, operation, named)),
                         Stream.of(chunks.awaitedNodes(null))
                                 .filter(nodes -> !nodes.isEmpty())
                                 .map(nodes -> "storage nodes: " + nodes),
@@ -98,11 +104,12 @@ public final class WaitReasons {
         return blocker.getInode() == inode.value() || blocker.getDirectory() == inode.value();
     }
 
-    private String describe(Blocker blocker, WaitingCall operation) {
+    private String describe(Blocker blocker, WaitingCall operation, boolean named) {
         boolean lookedUp =
                 operation.name() != null
                         && blocker.getDirectory() == volumeInode(operation.inode()).value();
-        String file = lookedUp ? path(operation) : names.path(new InodeId(blocker.getInode()));
+        String file =
+                lookedUp ? path(operation, named) : path(new InodeId(blocker.getInode()), named);
         String silent =
                 blocker.getSilentMs() < SILENT_MS
                         ? ""
@@ -117,12 +124,21 @@ public final class WaitReasons {
     }
 
     /** Path of the operation's file within the volume, as far as it is known. */
-    String path(WaitingCall operation) {
+    String path(WaitingCall operation, boolean named) {
         InodeId inode = volumeInode(operation.inode());
-        String path = inode.equals(root) ? "/" : names.path(inode);
-        if (operation.name() == null) {
+        String path = inode.equals(root) ? "/" : path(inode, named);
+        if (operation.name() == null || !named) {
             return path;
         }
         return (path.endsWith("/") ? path : path + "/") + operation.name();
+    }
+
+    private String path(InodeId inode, boolean named) {
+        return named ? paths.apply(inode) : inode.toString();
+    }
+
+    /** The name of a program is the name of a file, which may be in this volume. */
+    static String program(int process, boolean named) {
+        return named ? Processes.program(process) : "private";
     }
 }

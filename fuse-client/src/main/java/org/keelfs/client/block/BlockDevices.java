@@ -81,7 +81,7 @@ public final class BlockDevices {
         long handle = created.opened().handle();
         try {
             fill.accept(inode, handle);
-            files.link(call, inode, directory, entry);
+            parts.names().link(call, inode, directory, entry);
             files.fsync(call, inode, handle, false);
         } finally {
             files.release(call, inode, handle, 0, false);
@@ -158,7 +158,7 @@ public final class BlockDevices {
     /** Removes a device that no host uses. */
     public void remove(String name) {
         try (DeviceLock _ = alone(name, find(name))) {
-            files.unlink(call, directory(), entry(name));
+            parts.names().unlink(call, directory(), entry(name));
             sync();
         }
     }
@@ -258,14 +258,14 @@ public final class BlockDevices {
         Name name = Name.of(DIRECTORY);
         if (lookup(InodeId.ROOT, name) == null) {
             try {
-                var _ = files.makeDirectory(call, InodeId.ROOT, name, DIRECTORY_MODE);
+                var _ = parts.names().makeDirectory(call, InodeId.ROOT, name, DIRECTORY_MODE);
             } catch (FsException e) {
                 if (e.errno() != Errno.EEXIST) {
                     throw e;
                 }
             }
         }
-        Attributes directory = files.lookup(call, InodeId.ROOT, name).attributes();
+        Attributes directory = parts.names().lookup(call, InodeId.ROOT, name).attributes();
         if (!directory.isDirectory()) {
             throw new FsException(
                     Errno.ENOTDIR, "/" + DIRECTORY + " of the volume is no directory");
@@ -275,7 +275,7 @@ public final class BlockDevices {
 
     private @Nullable Attributes lookup(InodeId parent, Name name) {
         try {
-            return files.lookup(call, parent, name).attributes();
+            return parts.names().lookup(call, parent, name).attributes();
         } catch (FsException e) {
             if (e.errno() != Errno.ENOENT) {
                 throw e;

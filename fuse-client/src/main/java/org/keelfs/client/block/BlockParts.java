@@ -1,6 +1,7 @@
 package org.keelfs.client.block;
 
 import java.util.concurrent.Executor;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.quorum.ChunkIo;
@@ -10,10 +11,12 @@ import org.keelfs.crypto.VolumeKeys;
 /**
  * The parts of a client that block devices use.
  *
+ * @param names the same files, for calls with a name: a private volume encrypts it
  * @param workers runs tasks that wait, each on a thread of its own
  */
 public record BlockParts(
         CheckedFileSystem files,
+        FileSystem names,
         MetadataSession session,
         FileLocks locks,
         ChunkIo io,

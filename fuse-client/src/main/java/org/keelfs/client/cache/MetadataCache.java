@@ -5,6 +5,7 @@ import com.github.benmanes.caffeine.cache.Caffeine;
 import com.github.benmanes.caffeine.cache.RemovalCause;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiFunction;
 import java.util.function.BinaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.BoundedMap;
@@ -169,22 +170,23 @@ public final class MetadataCache {
     }
 
     /**
-     * Path of an inode within the volume, as far as it is remembered, and its number. For messages.
+     * Path of an inode within the volume, or its number when no name is remembered. For messages.
+     *
+     * @param shown gives the name for people from a directory and a stored name
      */
-    public String describe(InodeId inode) {
-        String path = path(inode);
-        return path.startsWith("/") ? path + " (" + inode + ")" : path;
-    }
-
-    /** Path of an inode within the volume, or its number when no name is remembered. */
-    public String path(InodeId inode) {
+    public String path(InodeId inode, BiFunction<InodeId, Name, Name> shown) {
         String path = "";
         LastSeen seen = lastSeen(inode);
         for (int depth = 0; seen != null && depth < DEPTH_MAX; depth++) {
-            path = "/" + seen.name + path;
+            path = "/" + shown.apply(seen.parent, seen.name) + path;
             seen = lastSeen(seen.parent);
         }
         return path.isEmpty() ? inode.toString() : path;
+    }
+
+    /** The same with the stored names. */
+    public String path(InodeId inode) {
+        return path(inode, (_, name) -> name);
     }
 
     public @Nullable CachedDirectory directoryIfPresent(InodeId inode) {

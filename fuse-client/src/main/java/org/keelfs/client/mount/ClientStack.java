@@ -1,14 +1,11 @@
 package org.keelfs.client.mount;
 
-import com.google.protobuf.ByteString;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -55,8 +52,6 @@ import org.keelfs.join.CertificateKeeper;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.MetricsEndpoint;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.Name;
-import org.keelfs.process.Diagnosis;
 import org.keelfs.process.Release;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcCaller;
@@ -129,6 +124,7 @@ public final class ClientStack implements AutoCloseable {
     private final Leases leases;
     private final FileLocks locks;
     private final MetadataCache cache;
+    private final PlainNames plainNames;
     private final NodeConnections nodes;
     private final BufferedFileData data;
     private final Vfs vfs;
@@ -183,6 +179,7 @@ public final class ClientStack implements AutoCloseable {
         this.keeper = new KeyKeeper(config, password, session);
         VolumeKeys keys = keeper.keys();
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
+        this.plainNames = new PlainNames(keys, cache);
         var names =
                 new NamespaceWriter(
                         session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
@@ -222,7 +219,7 @@ public final class ClientStack implements AutoCloseable {
                         notifier,
                         kernel);
         this.checked = new CheckedFileSystem(vfs, session);
-        this.blockParts = new BlockParts(checked, session, locks, io, keys, blocking);
+        this.blockParts = newBlockParts(io);
         serving = true;
     }
 
@@ -318,6 +315,17 @@ public final class ClientStack implements AutoCloseable {
                 quorum);
     }
 
+    private BlockParts newBlockParts(ChunkIo io) {
+        return new BlockParts(
+                checked,
+                plainNames.above(checked, vfs),
+                session,
+                locks,
+                io,
+                keeper.keys(),
+                blocking);
+    }
+
     private DataConfig dataConfig() {
         return new DataConfig(
                 session.volume().getChunkBytes(),
@@ -333,7 +341,7 @@ public final class ClientStack implements AutoCloseable {
         var reasons =
                 new WaitReasons(
                         new InodeId(session.volume().getRoot()),
-                        cache,
+                        plainNames::path,
                         locks,
                         io,
                         data,
@@ -341,11 +349,12 @@ public final class ClientStack implements AutoCloseable {
                         this::othersInTheWay);
         return new MountInspector(
                 Host.name(),
-                directory,
+                plainNames.reported(directory),
                 Release.VERSION,
                 activity,
                 reasons,
-                transport::certificateUntilMs);
+                transport::certificateUntilMs,
+                keeper.keys().isPrivate());
     }
 
     private void startTasks() {
@@ -366,22 +375,6 @@ public final class ClientStack implements AutoCloseable {
                         }
                     }
                 });
-    }
-
-    private DiagnoseReply diagnosis() {
-        byte[] waits = inspector().answer(Name.of(MountInspector.WAITS), 0, 0);
-        var more =
-                Map.of(
-                        "metrics.txt",
-                        meters.scrape(),
-                        "waits.json",
-                        new String(waits, StandardCharsets.UTF_8));
-        try {
-            byte[] zip = Diagnosis.zip(config, more);
-            return DiagnoseReply.newBuilder().setZip(ByteString.copyFrom(zip)).build();
-        } catch (IOException e) {
-            throw new FsException(Errno.EIO, String.valueOf(e.getMessage()));
-        }
     }
 
     /** Asks the server which mounts block this one. Null: the server does not answer. */
@@ -416,7 +409,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     public FileSystem fileSystem() {
-        return new AuditedFileSystem(checked, accesses, vfs::in);
+        return plainNames.above(new AuditedFileSystem(checked, accesses, vfs::in), vfs);
     }
 
     /** Passes events of the session on to the parts. */
@@ -456,7 +449,9 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public DiagnoseReply diagnose() {
-            return serving ? diagnosis() : DiagnoseReply.getDefaultInstance();
+            return serving
+                    ? plainNames.diagnosis(config, meters, inspector)
+                    : DiagnoseReply.getDefaultInstance();
         }
 
         @Override
@@ -531,7 +526,7 @@ public final class ClientStack implements AutoCloseable {
             LOG.info(
                     "Unmounting: {} still to be written", Plural.of(dirty, "file is", "files are"));
         }
-        return vfs.finalFlush().unsaved().stream().map(vfs.finalFlush()::describe).toList();
+        return vfs.finalFlush().unsaved().stream().map(plainNames::describe).toList();
     }
 
     private static boolean endsWithinASecond(java.util.concurrent.Future<?> done) {

@@ -38,6 +38,7 @@ import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetXattrCommand;
+import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
@@ -110,6 +111,11 @@ public final class NamespaceWriter {
         this.timeoutMs = timeoutMs;
         this.deadlines = new Deadlines(timeoutMs, session.deadlines().progress());
         VolumeInfo v = session.volume();
+        // Commands need only know that a volume is private: its names are longer.
+        VolumeOwner owner =
+                v.getOwner().isEmpty()
+                        ? null
+                        : new VolumeOwner(v.getOwner(), "", "", 0, new byte[0]);
         var volume =
                 new VolumeRow(
                         v.getId(),
@@ -117,7 +123,8 @@ public final class NamespaceWriter {
                         v.getChunkBytes(),
                         v.getReplicas(),
                         new byte[0],
-                        new InodeId(v.getRoot()));
+                        new InodeId(v.getRoot()),
+                        owner);
         this.local = new LocalCommands(cache, this::isKnown, volume, sessionRow(), queue);
     }
 

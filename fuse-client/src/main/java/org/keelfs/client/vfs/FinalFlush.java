@@ -5,7 +5,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import org.keelfs.base.FsException;
-import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -21,7 +20,6 @@ public final class FinalFlush {
     private static final Logger LOG = LoggerFactory.getLogger(FinalFlush.class);
 
     private final NamespaceWriter writer;
-    private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
     private final WriteBacks writeBacks;
@@ -29,13 +27,11 @@ public final class FinalFlush {
 
     FinalFlush(
             NamespaceWriter writer,
-            MetadataCache cache,
             FileData data,
             FileStates states,
             WriteBacks writeBacks,
             KernelCache kernel) {
         this.writer = writer;
-        this.cache = cache;
         this.data = data;
         this.states = states;
         this.writeBacks = writeBacks;
@@ -92,10 +88,5 @@ public final class FinalFlush {
             }
         }
         return List.copyOf(unsaved);
-    }
-
-    /** A file for messages: its last known path, or its number. */
-    public String describe(InodeId inode) {
-        return cache.describe(inode);
     }
 }

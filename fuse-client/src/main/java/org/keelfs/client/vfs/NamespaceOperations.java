@@ -203,8 +203,9 @@ final class NamespaceOperations {
         return new Entry(attributes, nameValidNs, reader.validNs(attributes));
     }
 
+    /** The limit of a message. Adapters and commands check the limit of the volume. */
     static void checkLength(Name name) {
-        if (name.length() > Name.BYTES_MAX) {
+        if (name.length() > Name.ENCRYPTED_BYTES_MAX) {
             throw new FsException(Errno.ENAMETOOLONG);
         }
         if (name.length() == 0) {
@@ -235,7 +236,7 @@ final class NamespaceOperations {
         checkLength(name);
         byte[] link = target == null ? InodeRow.NO_TARGET : target;
         FsException.require(
-                link.length <= CreateCommand.TARGET_BYTES_MAX,
+                link.length <= CreateCommand.ENCRYPTED_TARGET_BYTES_MAX,
                 Errno.ENAMETOOLONG,
                 "the target of a symlink is too long");
         IssuedCommand command =

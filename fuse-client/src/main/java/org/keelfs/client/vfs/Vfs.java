@@ -197,7 +197,7 @@ public final class Vfs implements FileSystem {
 
     /** Saves all changes when the mount ends. */
     public FinalFlush finalFlush() {
-        return new FinalFlush(writer, cache, data, states, sizes, kernel);
+        return new FinalFlush(writer, data, states, sizes, kernel);
     }
 
     /**

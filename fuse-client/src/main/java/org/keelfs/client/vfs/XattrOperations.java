@@ -19,9 +19,6 @@ import org.keelfs.namespace.Xattrs;
 
 /** Extended attributes. They come with the inode, and commands change them. */
 final class XattrOperations {
-    /** XATTR_SIZE_MAX of limits.h. */
-    private static final int VALUE_BYTES_MAX = 65_536;
-
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final InodeReader reader;
@@ -52,17 +49,17 @@ final class XattrOperations {
     }
 
     void set(Call call, InodeId inode, Name name, byte[] value, int flags, boolean killSgid) {
-        if (name.length() > Name.BYTES_MAX || name.length() == 0) {
+        if (name.length() > Name.ENCRYPTED_BYTES_MAX || name.length() == 0) {
             throw new FsException(Errno.ERANGE);
         }
-        if (value.length > VALUE_BYTES_MAX) {
+        if (value.length > Xattrs.ENCRYPTED_VALUE_BYTES_MAX) {
             throw new FsException(Errno.E2BIG);
         }
         change(call, inode, new SetXattrCommand(inode, name, value, flags, killSgid));
     }
 
     void remove(Call call, InodeId inode, Name name) {
-        if (name.length() > Name.BYTES_MAX) {
+        if (name.length() > Name.ENCRYPTED_BYTES_MAX) {
             throw new FsException(Errno.ERANGE);
         }
         change(call, inode, new RemoveXattrCommand(inode, name));

@@ -330,6 +330,11 @@ final class ArchitectureTest {
         }
 
         @Test
+        void encryptedNamesNeedOnlyTheApi() {
+            clientPackageUses("names", "api");
+        }
+
+        @Test
         void fileLocksNeedOnlyTheSession() {
             clientPackageUses("lock", "meta");
         }
@@ -415,6 +420,11 @@ final class ArchitectureTest {
         @Test
         void bouncyCastleStaysInPkiAndCrypto() {
             only("org.bouncycastle..", "security.pki..", "crypto..");
+        }
+
+        @Test
+        void tinkStaysInCrypto() {
+            only("com.google.crypto.tink..", "crypto..");
         }
 
         @Test
