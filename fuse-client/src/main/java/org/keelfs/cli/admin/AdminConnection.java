@@ -29,6 +29,10 @@ import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysReply;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupReply;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.CertificateStatus;
@@ -263,6 +267,20 @@ public final class AdminConnection implements AutoCloseable {
 
     public WhoAmIReply whoAmI() throws InterruptedException {
         return call(RpcMethod.WHO_AM_I, WhoAmIRequest.getDefaultInstance(), WhoAmIReply.parser());
+    }
+
+    /** The caller's slot and the members of a private volume. The reply may be an error. */
+    public ReadKeysReply readKeys(String volume) throws InterruptedException {
+        return call(
+                RpcMethod.READ_KEYS,
+                ReadKeysRequest.newBuilder().setVolume(volume).build(),
+                ReadKeysReply.parser());
+    }
+
+    /** Throws if the answer is an error. */
+    void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
+        var reply = call(RpcMethod.CHANGE_KEYS, request.build(), ChangeKeysReply.parser());
+        check(reply.getErrno(), reply.getMessage());
     }
 
     /** All certificates that the server knows, by name. */

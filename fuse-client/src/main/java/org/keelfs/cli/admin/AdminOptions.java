@@ -23,6 +23,11 @@ public final class AdminOptions {
             description = "Where the cluster is; default: admin.yaml of that directory.")
     @Nullable Path config;
 
+    /** Whether the command line names an administrator's settings. */
+    boolean isGiven() {
+        return dir != null || config != null;
+    }
+
     InstallPaths paths() {
         return InstallPaths.of(dir);
     }

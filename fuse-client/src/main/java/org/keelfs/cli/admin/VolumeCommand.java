@@ -32,7 +32,10 @@ import picocli.CommandLine.Parameters;
             VolumeCommand.ListAll.class,
             VolumeCommand.Show.class,
             VolumeGrant.class,
-            VolumeAccept.class
+            VolumeAccept.class,
+            MemberCommands.RevokeMember.class,
+            MemberCommands.ListMembers.class,
+            MemberCommands.Rekey.class
         })
 public final class VolumeCommand {
     private static final int MIB = 1 << 20;
@@ -70,11 +73,17 @@ public final class VolumeCommand {
         @Nullable String owner;
 
         @Option(
+                names = "--private",
+                description =
+                        "Only you get its keys: no password of its own, and no administrator can read it. Needs your login, and asks for your password.")
+        boolean isPrivate;
+
+        @Option(
                 names = "--password-file",
                 paramLabel = "FILE",
                 description =
                         "Holds the password; default: the file that KEELFS_PASSWORD_FILE names,"
-                                + " else secret/volume.pass in DIR.")
+                                + " else secret/volume.pass in DIR. With --private: your own password; default: the terminal.")
         @Nullable Path passwordFile;
 
         @Override
@@ -82,6 +91,20 @@ public final class VolumeCommand {
             if (replicas < 1 || replicas > 7 || chunkMib < 1 || chunkMib > 64) {
                 throw new CliException(
                         ExitCode.USAGE, "replicas are 1 to 7, and a chunk has 1 to 64 MiB");
+            }
+            if (isPrivate) {
+                if (owner != null || admin.isGiven()) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "--private uses your login: it takes no --owner, --dir or --config");
+                }
+                try (var volume = PrivateVolume.of(name)) {
+                    volume.create(replicas, chunkMib * MIB, passwordFile);
+                }
+                System.err.printf(
+                        "%s is private. Without your password or your recovery code, nobody can get its files back.%n",
+                        name);
+                return ExitCode.OK;
             }
             Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
             byte[] password = PasswordFile.read(passwordFile, admin.paths());
@@ -114,6 +137,12 @@ public final class VolumeCommand {
     /** Reads the password of a volume. Throws unless the password opens the volume. */
     public static byte[] password(AdminConnection server, String volume, Path file)
             throws IOException, InterruptedException {
+        if (!find(server, volume).getOwner().isEmpty()) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "'%s' is private: it has no password, and only its owner shares it"
+                            .formatted(volume));
+        }
         if (!Files.exists(file)) {
             throw new CliException(
                     ExitCode.NOT_FOUND,

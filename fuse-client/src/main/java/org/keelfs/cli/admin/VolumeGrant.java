@@ -1,11 +1,19 @@
 package org.keelfs.cli.admin;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.SlotSecret;
+import org.keelfs.join.LoginToken;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 import picocli.CommandLine.Command;
@@ -17,7 +25,8 @@ import picocli.CommandLine.Parameters;
         name = "grant",
         description = {
             "Gives a user the key of a volume, and prints the token for her `keelfs volume accept`.",
-            "An earlier token for this user and volume ends."
+            "An earlier token for this user and volume ends.",
+            "The owner of a private volume runs this with her login; the role is writer unless she gives one, and a member keeps her token. A member can grant to an owner who has lost her key."
         })
 final class VolumeGrant implements Callable<Integer> {
     @Mixin AdminOptions admin = new AdminOptions();
@@ -39,6 +48,13 @@ final class VolumeGrant implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        LoginFiles login = LoginFiles.ofThisUser();
+        if (!admin.isGiven()
+                && login.isLoggedIn()
+                && (login.privateSecret(volume) != null
+                        || !Files.isReadable(admin.paths().admin()))) {
+            return grantPrivate();
+        }
         try (var server = admin.connect()) {
             KeyGrant grant = KeyGrant.of(server, volume, admin, passwordFile);
             var request =
@@ -55,6 +71,41 @@ final class VolumeGrant implements Callable<Integer> {
                     user, role == null ? ", and needs a role in the volume" : "");
             System.out.println(volume + ":" + grant.secret().getPassword());
         }
+        return ExitCode.OK;
+    }
+
+    private int grantPrivate() throws IOException, InterruptedException {
+        if (passwordFile != null || role == VolumeRole.ROOT) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "a private volume takes no --password-file, and its roles are reader and writer");
+        }
+        if (!user.matches(LoginToken.NAMES)) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND, "there is no user '" + Printable.of(user) + "'");
+        }
+        SlotSecret secret;
+        try (var shared = PrivateVolume.of(volume)) {
+            ReadKeysReply present = shared.read();
+            if (!user.equals(present.getOwner())) {
+                SlotChange change = shared.begin(present);
+                secret = change.grant(user, role == null ? null : RightsCodec.encode(role));
+                shared.commit(change);
+                System.err.printf(
+                        "Modes and ACLs count too: `keelfs access grant / %s read|write --volume %s` opens all files to her.%n",
+                        user, volume);
+            } else if (shared.isOwner(present)) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "you own this volume; your other devices get its key at their next login");
+            } else {
+                secret = shared.offer(present);
+            }
+        }
+        System.err.printf(
+                "%s runs `keelfs volume accept` with this token. Send it over a private channel:%n",
+                user);
+        System.out.println(volume + ":" + secret.text());
         return ExitCode.OK;
     }
 }

@@ -2,10 +2,13 @@ package org.keelfs.cli.host;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.crypto.LoginSecret;
+import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinToken;
 import org.keelfs.join.LoginToken;
 import org.keelfs.security.pki.KeyRequest;
@@ -16,6 +19,7 @@ import org.keelfs.wire.proto.MetadataProto.JoinReply;
 import org.keelfs.wire.proto.MetadataProto.JoinRequest;
 import org.keelfs.wire.proto.MetadataProto.LoginRequest;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RecoveryCopy;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
 
 /**
@@ -33,9 +37,40 @@ public record LoginClient(LoginToken token) {
     }
 
     /** Fetches her wallet. */
-    public OpenWallet open(LoginSecret secret) throws IOException, InterruptedException {
+    private OpenWallet open(LoginSecret password) throws IOException, InterruptedException {
+        ByteString encrypted = ask(request(password)).reply().getWallet();
+        return new OpenWallet(password, encrypted, decrypt(password, encrypted));
+    }
+
+    /** Asks for her password, and fetches her wallet. */
+    public OpenWallet open(@Nullable Path passwordFile) throws IOException, InterruptedException {
+        return open(secretOf(SecretInput.read(passwordFile, "password")));
+    }
+
+    /** Fetches the wallet that an administrator has made with her token. */
+    public OpenWallet openWithToken() throws IOException, InterruptedException {
+        var secret = new LoginSecret(token.cluster().secret());
         ByteString encrypted = ask(request(secret)).reply().getWallet();
-        return new OpenWallet(secret, encrypted, decrypt(secret, encrypted));
+        return new OpenWallet(
+                secret,
+                encrypted,
+                encrypted.isEmpty()
+                        ? WalletValue.getDefaultInstance()
+                        : decrypt(secret, encrypted));
+    }
+
+    /** Fetches the secrets that a recovery code opens. Throws if there are none. */
+    public WalletValue recovered(OpenWallet present, OneTimeSecret code)
+            throws IOException, InterruptedException {
+        var asking = request(present.secret());
+        asking.getLoginBuilder().setOtherCopy(ByteString.copyFrom(code.proof()));
+        ByteString copy = ask(asking).reply().getOtherCopy();
+        if (copy.isEmpty()) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "this recovery code is wrong, or its wallet had no private volume");
+        }
+        return WalletValue.parseFrom(code.decrypt(copy.toByteArray()));
     }
 
     /** Replaces her wallet, and her password with that of {@code next}. */
@@ -51,10 +86,11 @@ public record LoginClient(LoginToken token) {
     }
 
     /** Sets her first password, and logs in. */
-    public void logIn(OpenWallet ofToken, LoginSecret password, LoginFiles files)
+    public void logIn(
+            OpenWallet ofToken, LoginSecret password, WalletValue content, LoginFiles files)
             throws IOException, InterruptedException {
         logIn(
-                request(ofToken.secret()).mergeLogin(change(ofToken, password, ofToken.content())),
+                request(ofToken.secret()).mergeLogin(change(ofToken, password, content)),
                 password,
                 files);
     }
@@ -99,8 +135,12 @@ public record LoginClient(LoginToken token) {
         if (wallet.length > MessageLimits.WALLET_BYTES_MAX) {
             throw new CliException(ExitCode.FAILURE, "the wallet is full");
         }
-        return LoginRequest.newBuilder()
-                .setNewProof(ByteString.copyFrom(next.proof()))
+        var change = LoginRequest.newBuilder();
+        RecoveryCopy copy = Wallets.copyOf(content);
+        if (copy != null) {
+            change.setNewCopy(copy);
+        }
+        return change.setNewProof(ByteString.copyFrom(next.proof()))
                 .setOldWallet(old.encrypted())
                 .setNewWallet(ByteString.copyFrom(wallet))
                 .build();
@@ -112,8 +152,6 @@ public record LoginClient(LoginToken token) {
     }
 
     private static WalletValue decrypt(LoginSecret secret, ByteString wallet) throws IOException {
-        return wallet.isEmpty()
-                ? WalletValue.getDefaultInstance()
-                : WalletValue.parseFrom(secret.decrypt(wallet.toByteArray()));
+        return WalletValue.parseFrom(secret.decrypt(wallet.toByteArray()));
     }
 }

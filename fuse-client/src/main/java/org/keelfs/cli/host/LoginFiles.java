@@ -9,11 +9,17 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
 import org.keelfs.base.FileTrees;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.SeenKeys;
+import org.keelfs.crypto.SlotSecret;
 import org.keelfs.join.LoginToken;
 import org.keelfs.rpc.MemberList;
 import org.keelfs.security.pki.PemFile;
@@ -28,6 +34,7 @@ import org.keelfs.wire.proto.PeopleProto.WalletValue;
  * login.yaml     the address for the next login, and that of the metadata server
  * ca.crt, user.crt, user.key
  * volumes/NAME   the secret that opens her key slot of this volume
+ * private/       the newest keys that this device has seen of each private volume
  * mounts/        identities of mounts
  * </pre>
  */
@@ -119,6 +126,35 @@ public record LoginFiles(Path directory) {
         }
     }
 
+    /** The secret of a private volume. Null: this device has none. */
+    public @Nullable SlotSecret privateSecret(String volume) throws IOException {
+        Path file = secret(volume);
+        return Files.isRegularFile(file) ? SlotSecret.parse(Files.readString(file)) : null;
+    }
+
+    /**
+     * The secrets of private volumes, if the last login here was that of this user in this cluster.
+     */
+    public Map<String, SlotSecret> privateSecrets(LoginToken user) throws IOException {
+        var found = new TreeMap<String, SlotSecret>();
+        if (Files.exists(settings())
+                && address().user().equals(user.user())
+                && address().cluster().authority().equals(user.cluster().authority())) {
+            for (String volume : volumes()) {
+                SlotSecret secret = privateSecret(volume);
+                if (secret != null) {
+                    found.put(volume, secret);
+                }
+            }
+        }
+        return found;
+    }
+
+    /** This device's record of a private volume. */
+    public SeenKeys seen(String volume) {
+        return SeenKeys.beside(cert(), volume);
+    }
+
     /** Makes the directory. A login calls this before it uses its token up. */
     public void prepare() throws IOException {
         Files.createDirectories(directory);
@@ -132,7 +168,14 @@ public record LoginFiles(Path directory) {
             TlsIdentity identity,
             WalletValue wallet)
             throws IOException {
-        logOut();
+        Files.deleteIfExists(cert());
+        // After a reset of her password, this device may have the last secret of a private volume.
+        Set<String> kept = privateSecrets(address).keySet();
+        for (String volume : volumes()) {
+            if (!kept.contains(volume)) {
+                Files.deleteIfExists(secret(volume));
+            }
+        }
         String text =
                 "# `keelfs login` writes this file.\naddress: "
                         + ConfigFiles.quoted(address.encoded())

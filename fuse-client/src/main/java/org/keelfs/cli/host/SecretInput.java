@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.SecretFile;
+import org.keelfs.crypto.TypedSecrets;
 
 /**
  * Reads passwords and tokens from a file, from standard input, or from the terminal without an
@@ -67,7 +68,36 @@ public final class SecretInput {
 
     /** A password to set. The terminal asks twice. */
     public static byte[] newPassword(@Nullable Path file) throws IOException {
-        byte[] password = read(file, "new password");
+        return checked(read(file, "new password"), file);
+    }
+
+    /** The same for a login. The terminal offers a generated password. */
+    public static byte[] newLoginPassword(@Nullable Path file) throws IOException {
+        Console terminal = System.console();
+        if (file != null || terminal == null) {
+            return newPassword(file);
+        }
+        char[] typed = terminal.readPassword("new password, or Enter for a generated one: ");
+        if (typed == null) {
+            throw new CliException(ExitCode.USAGE, "no new password was given");
+        }
+        return typed.length == 0
+                ? generatedPassword()
+                : checked(new String(typed).getBytes(StandardCharsets.UTF_8), null);
+    }
+
+    /** Draws a login password, and prints it before it is set. */
+    public static byte[] generatedPassword() {
+        String password = TypedSecrets.password();
+        System.out.println("password: " + password);
+        System.out.flush();
+        if (System.out.checkError()) {
+            throw new CliException(ExitCode.FAILURE, "the password cannot be printed");
+        }
+        return password.getBytes(StandardCharsets.US_ASCII);
+    }
+
+    private static byte[] checked(byte[] password, @Nullable Path file) throws IOException {
         if (password.length < PASSWORD_BYTES_MIN) {
             throw new CliException(
                     ExitCode.USAGE,

@@ -8,9 +8,12 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.host.LoginClient;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.SecretInput;
+import org.keelfs.cli.host.Wallets;
+import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.crypto.LoginSecret;
+import org.keelfs.crypto.TypedSecrets;
 import org.keelfs.join.LoginToken;
+import org.keelfs.wire.proto.PeopleProto.WalletValue;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -48,6 +51,11 @@ public final class LogInCommand implements Callable<Integer> {
                     "The token is used already: take only its address, and log in with the password.")
     boolean withPassword;
 
+    @Option(
+            names = "--generate-password",
+            description = "The first login draws your password, and prints it.")
+    boolean generate;
+
     @Override
     public Integer call() throws Exception {
         LoginFiles files = LoginFiles.ofThisUser();
@@ -55,11 +63,24 @@ public final class LogInCommand implements Callable<Integer> {
                 token == null && tokenFile == null
                         ? files.address()
                         : LoginToken.decode(SecretInput.token(token, tokenFile));
+        boolean first = given.hasSecret() && !withPassword;
+        if (generate && (!first || passwordFile != null)) {
+            throw new CliException(
+                    ExitCode.USAGE, "--generate-password needs a new token, and no password file");
+        }
         files.prepare();
         var client = new LoginClient(given);
-        if (given.hasSecret() && !withPassword) {
-            LoginClient.OpenWallet wallet = client.open(new LoginSecret(given.cluster().secret()));
-            client.logIn(wallet, client.secretOf(SecretInput.newPassword(passwordFile)), files);
+        if (first) {
+            LoginClient.OpenWallet ofToken = client.openWithToken();
+            byte[] password =
+                    generate
+                            ? SecretInput.generatedPassword()
+                            : SecretInput.newLoginPassword(passwordFile);
+            WalletValue wallet = Wallets.first(ofToken.content(), files.privateSecrets(given));
+            client.logIn(ofToken, client.secretOf(password), wallet, files);
+            System.err.printf(
+                    "recovery code: %s%nKeep it on paper. If you lose your password, only this code opens your private volumes.%n",
+                    TypedSecrets.format(wallet.getRecoveryCode().toByteArray()));
         } else {
             client.logIn(client.secretOf(SecretInput.read(passwordFile, "password")), files);
         }

@@ -17,6 +17,8 @@ import picocli.CommandLine.Parameters;
             UserCommand.Disable.class,
             UserCommand.Enable.class,
             UserPasswd.class,
+            UserRecover.class,
+            UserRecover.ShowCode.class,
             UserCommand.Remove.class
         })
 public final class UserCommand {

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
         name = "passwd",
         description = {
             "Changes your own password. Your logins go on.",
-            "With USER, an administrator resets her password and prints a new token. Her logins end, and her wallet is lost: name her volumes with --volume. A disabled user stays disabled."
+            "With USER, an administrator resets her password and prints a new token. Her logins end, and her wallet is lost: name her volumes with --volume. Her private volumes need her recovery code. A disabled user stays disabled."
         })
 final class UserPasswd implements Callable<Integer> {
     @Mixin TokenOptions token = new TokenOptions();
@@ -55,11 +55,10 @@ final class UserPasswd implements Callable<Integer> {
             return ExitCode.OK;
         }
         var client = new LoginClient(LoginFiles.ofThisUser().address());
-        LoginClient.OpenWallet wallet =
-                client.open(client.secretOf(SecretInput.read(passwordFile, "password")));
+        LoginClient.OpenWallet wallet = client.open(passwordFile);
         client.replace(
                 wallet,
-                client.secretOf(SecretInput.newPassword(newPasswordFile)),
+                client.secretOf(SecretInput.newLoginPassword(newPasswordFile)),
                 wallet.content());
         System.err.println("your password is changed");
         return ExitCode.OK;

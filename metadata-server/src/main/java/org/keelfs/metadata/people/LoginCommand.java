@@ -85,7 +85,7 @@ public record LoginCommand(LoginRequest request, byte[] checked, long nowMs)
 
     private SequencedMap<ByteString, ByteString> changedCopies(LoginRow login) {
         var copies = new LinkedHashMap<>(login.copies());
-        copies.remove(request.getOtherCopy());
+
         if (request.hasNewCopy()) {
             copies.putLast(request.getNewCopy().getId(), request.getNewCopy().getWallet());
         }
