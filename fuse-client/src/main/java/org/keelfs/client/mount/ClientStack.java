@@ -202,10 +202,7 @@ public final class ClientStack implements AutoCloseable {
         this.inspector = newInspector(directory, activity, io);
         this.meters =
                 MountMetrics.of(transport.statistics(), data.statistics(), io.rounds(), activity);
-        MetricsEndpoint metrics = MountMetrics.serve(config.metricsPort(), meters);
-        if (metrics != null) {
-            closers.push(metrics::close);
-        }
+        serveMetrics();
         this.vfs =
                 new Vfs(
                         session,
@@ -324,6 +321,13 @@ public final class ClientStack implements AutoCloseable {
                 io,
                 keeper.keys(),
                 blocking);
+    }
+
+    private void serveMetrics() {
+        MetricsEndpoint metrics = MountMetrics.serve(config.metricsPort(), meters);
+        if (metrics != null) {
+            closers.push(metrics::close);
+        }
     }
 
     private DataConfig dataConfig() {

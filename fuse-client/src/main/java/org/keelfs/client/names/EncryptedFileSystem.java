@@ -130,7 +130,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         }
 
         private @Nullable Name decrypt(Name stored) {
-            if (!stored.equals(lastStored)) {
+            if (!Objects.equals(stored, lastStored)) {
                 lastStored = stored;
                 lastDecrypted = entries.decrypt(directory, stored);
             }
