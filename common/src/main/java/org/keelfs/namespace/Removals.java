@@ -36,6 +36,30 @@ public final class Removals {
         }
     }
 
+    /**
+     * Removes extended attributes and chunks of an inode that is about to go, about {@code limit}
+     * at most. Returns the rows that were read; 0: none is left.
+     */
+    static int empty(Tables tables, InodeRow going, int limit) {
+        InodeId inode = going.id();
+        int xattrs = going.xattrBytes() == 0 ? 0 : removeXattrs(tables, inode, limit);
+        if (xattrs > 0 || !going.attributes().isRegular()) {
+            return xattrs;
+        }
+        if (tables.removal(inode) == null) {
+            removeChunks(tables, inode, 0);
+        }
+        RemovalRow row = tables.removal(inode);
+        if (row == null) {
+            return 0;
+        }
+        int looked = remove(tables, row, limit);
+        if (looked < limit) {
+            tables.deleteRemoval(inode);
+        }
+        return Math.max(1, looked);
+    }
+
     private static int removeXattrs(NamespaceTables tables, InodeId inode, int limit) {
         List<XattrRow> xattrs = tables.xattrs(inode, limit);
         xattrs.forEach(xattr -> tables.deleteXattr(inode, xattr.name()));

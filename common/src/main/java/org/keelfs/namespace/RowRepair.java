@@ -82,11 +82,25 @@ public sealed interface RowRepair {
             if (row == null) {
                 return false;
             }
+            boolean ofNoVolume = tables.volume(row.volume()) == null;
+            if (ofNoVolume && row.isDirectory()) {
+                // The removal of the volume could not reach this directory, and continues there.
+                var rest =
+                        new VolumeRow(
+                                row.volume(),
+                                LOST_AND_FOUND.toString(),
+                                1 << 20,
+                                1,
+                                new byte[0],
+                                inode);
+                tables.removedVolumes().put(RemovedVolumeRow.of(rest));
+                return true;
+            }
             boolean empty =
                     row.attributes().isRegular()
                             && row.attributes().size() == 0
                             && tables.chunkMapFrom(inode, 0, 1).isEmpty();
-            if (empty || row.attributes().linkCount() == 0) {
+            if (empty || ofNoVolume || row.attributes().linkCount() == 0) {
                 InodeEdit edit = InodeEdit.of(row);
                 edit.attributes = edit.attributes.withLinkCount(0);
                 // A file that a program has open goes with its last pin.

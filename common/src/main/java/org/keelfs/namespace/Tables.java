@@ -59,7 +59,12 @@ public interface Tables extends NamespaceTables {
     boolean deleteReplies(SessionId session, long first, long end, int limit);
 
     // ---- volumes and nodes
+    /**
+     * The volumes that are not removed. {@link #volume} also finds those that are being removed.
+     */
     List<VolumeRow> volumes();
+
+    RemovedVolumeTables removedVolumes();
 
     void putVolume(VolumeRow row);
 

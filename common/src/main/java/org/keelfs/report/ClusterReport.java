@@ -40,7 +40,8 @@ public record ClusterReport(
         long leases,
         long deletedChunksWaiting,
         List<MountSummary> busiestMounts,
-        List<String> rootHosts) {
+        List<String> rootHosts,
+        List<String> volumesBeingRemoved) {
     private static final List<String> KINDS = List.of("read", "write", "fsync", "metadata");
 
     /** Chunks that have only some of their replicas. */
@@ -146,7 +147,10 @@ public record ClusterReport(
                 status.getLeases(),
                 status.getGarbageChunks(),
                 mounts(status),
-                List.copyOf(status.getRootHostsList()));
+                List.copyOf(status.getRootHostsList()),
+                status.getVolumeRemovalsList().stream()
+                        .map(each -> each.getVolume().getName())
+                        .toList());
     }
 
     /**

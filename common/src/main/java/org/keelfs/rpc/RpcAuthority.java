@@ -51,6 +51,8 @@ public interface RpcAuthority {
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
                         case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
+                        case VOLUME_PASSWD -> role == Role.ADMIN;
+                        case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
                         case FIND_LEADER -> true;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
                         case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, RAFT -> false;

@@ -103,6 +103,10 @@ public enum RpcMethod {
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */
     AUDIT_VERIFY(161),
+    /** Admin: VolumePasswdRequest, VolumeChangeReply. */
+    VOLUME_PASSWD(205),
+    /** Admin, or the owner of a private volume: VolumeRemoveRequest, VolumeChangeReply. */
+    VOLUME_REMOVE(206),
     /** Every role to any metadata server: FindLeaderRequest, FindLeaderReply. */
     FIND_LEADER(120),
     /** New metadata server to the leader: AddMemberRequest, AddMemberReply. */

@@ -15,6 +15,7 @@ import org.keelfs.base.Invariant;
  * REMOVAL inode:8               CLUSTER 5 start:8, 6 chunk:8, 7
  *                               CLUSTER 8 name, 9 hash:32
  *                               CLUSTER 20, 21, 22 seconds:8
+ *                               CLUSTER 75 volume:4, 76 name
  *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
  *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
  *                               CLUSTER 60 volume in decimal / user
@@ -37,6 +38,8 @@ final class Keys {
     static final byte METRICS_KEY = 20;
     static final byte SENT_ALERTS = 21;
     static final byte SPACE = 22;
+    static final byte REMOVED_VOLUME = 75;
+    static final byte FORMER_VOLUME = 76;
     static final byte PERSON = 30;
     static final byte LOGIN = 31;
     static final byte GROUP = 32;

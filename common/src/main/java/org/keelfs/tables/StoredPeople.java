@@ -21,7 +21,7 @@ import org.keelfs.tables.proto.Rows;
 /** {@link PeopleTables} over a key space. As thread-safe as the key space. */
 record StoredPeople(KeySpace keys) implements PeopleTables {
     /** Separates a name from a volume in a key. No name of a user or group has this character. */
-    private static final char SEPARATOR = '/';
+    static final char SEPARATOR = '/';
 
     @Override
     public @Nullable PersonRow person(String name) {

@@ -22,6 +22,8 @@ import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.RemovalRow;
+import org.keelfs.namespace.RemovedVolumeRow;
+import org.keelfs.namespace.RemovedVolumeTables;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
@@ -382,7 +384,16 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable VolumeRow volume(int id) {
         byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.VOLUME, id));
-        return value == null ? null : RowMessages.volume(id, value);
+        if (value != null) {
+            return RowMessages.volume(id, value);
+        }
+        RemovedVolumeRow removed = removedVolumes().get(id);
+        return removed == null ? null : removed.volume();
+    }
+
+    @Override
+    public RemovedVolumeTables removedVolumes() {
+        return new StoredRemovedVolumes(keys);
     }
 
     @Override

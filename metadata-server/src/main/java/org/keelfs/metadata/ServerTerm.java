@@ -65,6 +65,7 @@ import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
 import org.keelfs.metrics.RpcMetrics;
@@ -289,6 +290,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         fsck.addTo(routes);
         certificates.addTo(routes);
         people.addTo(routes);
+        volumes(base, context, leases).addTo(routes);
         opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
     }
@@ -300,6 +302,12 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var routes = new RpcRoutes();
         new AuditService(base.log(), audit, readers).addTo(routes);
         return routes;
+    }
+
+    private VolumeService volumes(Base base, ServiceContext context, LeaseDriver leases) {
+        var volumes = new VolumeService(context, sessions, leases);
+        startTicks(base, volumes::tick);
+        return volumes;
     }
 
     /** Records a call that another part of the server answers. */

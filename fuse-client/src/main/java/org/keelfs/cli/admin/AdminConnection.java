@@ -67,6 +67,9 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
+import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
 
 /** Calls of an administrator to the leading metadata server, one at a time. */
 public final class AdminConnection implements AutoCloseable {
@@ -145,6 +148,25 @@ public final class AdminConnection implements AutoCloseable {
             }
         }
         check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /** Returns when the new keyring is durable. Throws if the answer is an error. */
+    VolumeChangeReply replaceKeyring(VolumePasswdRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.VOLUME_PASSWD, request, VolumeChangeReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /**
+     * Removes a volume that existed a moment ago. An answer can be lost, so "no such volume" means
+     * done.
+     */
+    VolumeChangeReply removeVolume(VolumeRemoveRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.VOLUME_REMOVE, request, VolumeChangeReply.parser());
+        if (reply.getErrno() != Errno.ENOENT.number()) {
+            check(reply.getErrno(), reply.getMessage());
+        }
         return reply;
     }
 

@@ -1,8 +1,10 @@
 package org.keelfs.cli.admin;
 
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.InstallPaths;
+import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.ConfigFile;
 import picocli.CommandLine.Option;
 
@@ -35,6 +37,21 @@ public final class AdminOptions {
     /** A connection to the metadata server. It connects with the first call. */
     public AdminConnection connect() throws Exception {
         return new AdminConnection(load());
+    }
+
+    /**
+     * The same, or a connection of the person who has logged in, if she has no administrator's
+     * files and names none.
+     */
+    AdminConnection connectAsAdminOrPerson() throws Exception {
+        return isPerson() ? AdminConnection.of(LoginFiles.ofThisUser()) : connect();
+    }
+
+    boolean isPerson() {
+        return dir == null
+                && config == null
+                && LoginFiles.ofThisUser().isLoggedIn()
+                && !(Files.isReadable(paths().admin()) && Files.isReadable(load().key()));
     }
 
     AdminConfig load() {

@@ -105,6 +105,8 @@ public final class StatusCommand implements Callable<Integer> {
             metadataServers(status).print();
         }
         health.attention().stream().skip(1).forEach(System.out::println);
+        status.getVolumeRemovalsList()
+                .forEach(each -> System.out.println("volume " + VolumeListing.describe(each)));
         List<String> roots = status.getRootHostsList();
         if (!roots.isEmpty()) {
             System.out.printf(

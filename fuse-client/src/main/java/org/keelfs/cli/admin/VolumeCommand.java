@@ -13,7 +13,6 @@ import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.host.PasswordFile;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
@@ -29,8 +28,10 @@ import picocli.CommandLine.Parameters;
         description = "Makes and shows volumes: file systems of their own, each with its key.",
         subcommands = {
             VolumeCommand.Create.class,
-            VolumeCommand.ListAll.class,
-            VolumeCommand.Show.class,
+            VolumeListing.ListVolumes.class,
+            VolumeListing.ShowVolume.class,
+            VolumePasswd.class,
+            VolumeRemove.class,
             VolumeGrant.class,
             VolumeAccept.class,
             MemberCommands.RevokeMember.class,
@@ -193,63 +194,6 @@ public final class VolumeCommand {
             server.volume(VolumeRequest.newBuilder().setCreate(volume).build());
         } finally {
             Arrays.fill(password, (byte) 0);
-        }
-    }
-
-    @Command(name = "list", description = "Lists the volumes.")
-    static final class ListAll implements Callable<Integer> {
-        @Mixin AdminOptions admin = new AdminOptions();
-
-        @Option(names = "--json", description = "Print a JSON array.")
-        boolean json;
-
-        private record Volume(String name, int id, int replicas, int chunkBytes) {}
-
-        @Override
-        public Integer call() throws Exception {
-            try (var server = admin.connect()) {
-                var volumes =
-                        server.volume(VolumeRequest.newBuilder().setList(true).build())
-                                .getVolumesList();
-                if (json) {
-                    JsonOutput.print(
-                            volumes.stream()
-                                    .map(
-                                            each ->
-                                                    new Volume(
-                                                            each.getName(),
-                                                            each.getId(),
-                                                            each.getReplicas(),
-                                                            each.getChunkBytes()))
-                                    .toList());
-                } else {
-                    volumes.forEach(volume -> System.out.println(volume.getName()));
-                }
-            }
-            return ExitCode.OK;
-        }
-    }
-
-    @Command(name = "info", description = "Shows one volume.")
-    static final class Show implements Callable<Integer> {
-        @Mixin AdminOptions admin = new AdminOptions();
-
-        @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
-        String name = "";
-
-        @Override
-        public Integer call() throws Exception {
-            try (var server = admin.connect()) {
-                VolumeInfo volume = find(server, name);
-                System.out.printf(
-                        "name: %s%nid: %d%nreplicas: %d%nchunk-bytes: %d%nroot: %d%n",
-                        volume.getName(),
-                        volume.getId(),
-                        volume.getReplicas(),
-                        volume.getChunkBytes(),
-                        volume.getRoot());
-            }
-            return ExitCode.OK;
         }
     }
 }

@@ -33,7 +33,7 @@ final class Admission {
 
     /** No new session could be opened. Silence is no refusal. */
     void onOpenFailed(FsException why) {
-        if (why.errno() == Errno.EACCES) {
+        if (why.errno() == Errno.EACCES || why.errno() == Errno.ENODEV) {
             note(why.errno(), why, true);
         }
     }

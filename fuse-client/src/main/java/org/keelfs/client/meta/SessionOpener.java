@@ -20,7 +20,9 @@ final class SessionOpener {
     private final RpcCaller rpc;
     private final Runnable pause;
     private byte[] mountId;
-    private boolean opened;
+
+    /** Of the first session; 0 before it. A later volume of the same name has another key. */
+    private int volumeId;
 
     /**
      * @param pause before another attempt
@@ -35,7 +37,7 @@ final class SessionOpener {
 
     /**
      * Opens a session. Takes a new identity when another mount uses the present one. ENOENT when
-     * the volume does not exist.
+     * the volume does not exist, ENODEV when it was removed under this mount.
      */
     OpenSessionReply open() {
         OpenSessionReply reply = ask();
@@ -46,8 +48,12 @@ final class SessionOpener {
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
         }
+        if (volumeId != 0 && volumeId != reply.getVolume().getId()) {
+            // The name changed hands while the server opened the session.
+            throw new FsException(Errno.ENODEV, "the volume '" + config.volume() + "' was removed");
+        }
         listener.onKeys(reply.getKeys());
-        opened = true;
+        volumeId = reply.getVolume().getId();
         return reply;
     }
 
@@ -55,6 +61,7 @@ final class SessionOpener {
         OpenSessionRequest request =
                 OpenSessionRequest.newBuilder()
                         .setVolume(config.volume())
+                        .setVolumeId(volumeId)
                         .setMountId(ByteString.copyFrom(mountId))
                         .setReplacesPredecessor(true)
                         .build();
@@ -68,7 +75,7 @@ final class SessionOpener {
                 return Answers.decoded(reply, OpenSessionReply.parser());
             } catch (RpcException e) {
                 // No majority answers. A running mount waits for one, and a command says so.
-                if (e.status() == RpcStatus.NOT_LEADER && !opened) {
+                if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {
                     throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
                 }
                 if (!Answers.isRetryable(e.status()) || System.nanoTime() > deadlineNs) {

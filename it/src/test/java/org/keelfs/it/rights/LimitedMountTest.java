@@ -132,4 +132,37 @@ final class LimitedMountTest {
     """,
                 shown);
     }
+
+    /** The log of this mount has another suffix, because it has warnings. */
+    @Test
+    void aMountOutlivesAPasswordButNotItsVolume() {
+        String listed =
+                mounts.run(
+                        """
+      admin() { keelfs "$@" --dir "$RUN"; }
+      umask 077; echo first-password >scratch.pass; mkdir scratch
+      admin volume create scratch --replicas 1 --password-file scratch.pass
+      keelfs mount scratch scratch --config "$RUN"/conf/mount1.yaml \\
+        -o password-file=$HOME/scratch.pass,state-dir=$HOME/scratch.state,metrics-port=0 >scratch.out 2>&1 </dev/null &
+      until grep -q " $HOME/scratch " /proc/mounts; do kill -0 $! || { cat scratch.out; exit 1; }; sleep 0.1; done
+      admin volume passwd scratch --password-file scratch.pass
+      grep -qx first-password scratch.pass.until-*
+      head -c 3M /dev/urandom >scratch/file; sync scratch/file; exec 3<scratch/file
+      KEELFS_PASSWORD_FILE=$HOME/scratch.pass admin get --volume scratch file - | cmp - scratch/file
+      echo main | fails 'nothing is removed' admin volume remove scratch
+      fails '1 open session' admin volume remove scratch --yes
+      echo scratch | admin volume remove scratch --force
+      admin volume create scratch --replicas 1 --password-file scratch.pass
+      for i in $(seq 300); do [[ $(ls scratch 2>&1) == *'No such device'* ]] && break; sleep 0.1; done
+      fails 'No such device' timeout -s KILL 10 touch scratch/new
+      fails 'No such device' timeout -s KILL 10 cat scratch/file
+      exec 3<&-; umount scratch; wait $!
+      admin volume remove scratch --yes
+      alice keelfs volume create diary --private --replicas 1 --password-file - <<<her-password >/dev/null
+      alice keelfs volume list
+      alice keelfs volume remove diary --yes
+      admin volume list
+      """);
+        assertEquals("main\ndiary (private, owner alice)\nmain\n", listed);
+    }
 }

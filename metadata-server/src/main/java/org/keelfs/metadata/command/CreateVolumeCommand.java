@@ -71,7 +71,8 @@ public record CreateVolumeCommand(
         if (tables.volumes().stream().anyMatch(row -> row.name().equals(name))) {
             throw new FsException(Errno.EEXIST, "volume '" + name + "' exists");
         }
-        if (tables.volumes().size() >= MessageLimits.VOLUMES_MAX) {
+        if (tables.volumes().size() + tables.removedVolumes().all().size()
+                >= MessageLimits.VOLUMES_MAX) {
             throw new FsException(
                     Errno.ENOSPC, "a cluster has up to " + MessageLimits.VOLUMES_MAX + " volumes");
         }

@@ -61,6 +61,7 @@ final class TableCheck {
 
     void run() {
         tables.volumes().forEach(volume -> roots.add(volume.root()));
+        tables.removedVolumes().all().forEach(removed -> roots.add(removed.volume().root()));
         forEachInode(
                 row -> {
                     if (row.isDirectory()) {

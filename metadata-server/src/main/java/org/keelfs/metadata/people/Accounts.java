@@ -57,7 +57,11 @@ public final class Accounts {
             PersonRow person = personOf(holder);
             return person == null ? null : rightsOf(person, volume);
         }
-        return holder.mayUse(volume.name()) && !volume.isPrivate()
+        // A certificate that names a former volume is not good for a new volume of that name.
+        boolean former =
+                !holder.volumes().isEmpty()
+                        && holder.issuedMs() <= tables.removedVolumes().removedMs(volume.name());
+        return holder.mayUse(volume.name()) && !volume.isPrivate() && !former
                 ? rightsOfHost(holder.commonName(), holder.account())
                 : null;
     }
@@ -75,6 +79,15 @@ public final class Accounts {
         }
         byte[] slot = rows.slot(holder.user(), volume.name());
         return volume.withKeyring(slot == null ? new byte[0] : slot);
+    }
+
+    /** Whether the holder is an administrator, or the owner of this private volume. */
+    public boolean mayRemove(PeerIdentity holder, VolumeRow volume) {
+        PersonRow person = holder.role() == Role.PERSON ? personOf(holder) : null;
+        return holder.role() == Role.ADMIN
+                || (person != null
+                        && volume.owner() != null
+                        && volume.owner().account().equals(person.account()));
     }
 
     /**

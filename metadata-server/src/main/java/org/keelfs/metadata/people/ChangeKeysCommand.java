@@ -85,7 +85,7 @@ public record ChangeKeysCommand(
             throw new FsException(
                     Errno.EDQUOT, "a user has up to " + OWNED_MAX + " private volumes");
         }
-        if (tables.volumes().size() >= VOLUMES_MAX) {
+        if (tables.volumes().size() + tables.removedVolumes().all().size() >= VOLUMES_MAX) {
             throw new FsException(
                     Errno.ENOSPC, "the cluster has no room for another private volume");
         }

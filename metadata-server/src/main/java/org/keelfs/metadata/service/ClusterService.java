@@ -38,6 +38,7 @@ import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.slf4j.Logger;
@@ -111,6 +112,7 @@ public final class ClusterService {
                             tables ->
                                     new PeopleLists(tables, nowMs).rootHosts(sessions.holders())));
         }
+        reply.addAllVolumeRemovals(removals(rpc));
         rpc.reply(reply.addAllMembers(group.status()).build());
     }
 
@@ -154,7 +156,11 @@ public final class ClusterService {
                                                 "there is no volume '" + request.getInfo() + "'"))
                                 : volumeReply(found));
             }
-            case LIST -> rpc.reply(volumeReply(volumes(rpc.peer().identity())));
+            case LIST ->
+                    rpc.reply(
+                            volumeReply(volumes(rpc.peer().identity())).toBuilder()
+                                    .addAllRemovals(removals(rpc))
+                                    .build());
             case REQUEST_NOT_SET ->
                     rpc.reply(refusedVolume(new FsException(Errno.EINVAL, "nothing asked")));
         }
@@ -167,6 +173,30 @@ public final class ClusterService {
                     var accounts = new Accounts(tables);
                     return tables.volumes().stream()
                             .flatMap(row -> Stream.ofNullable(accounts.visible(caller, row)))
+                            .toList();
+                });
+    }
+
+    /**
+     * The removals that a caller could have ordered. The monitor asks as an administrator without a
+     * certificate.
+     */
+    private List<VolumeRemoval> removals(RpcRequest rpc) {
+        return log.read(
+                tables -> {
+                    var accounts = new Accounts(tables);
+                    return tables.removedVolumes().all().stream()
+                            .filter(
+                                    row ->
+                                            rpc.role() == Role.ADMIN
+                                                    || accounts.mayRemove(
+                                                            rpc.peer().identity(), row.volume()))
+                            .map(
+                                    row ->
+                                            VolumeRemoval.newBuilder()
+                                                    .setVolume(Wire.encode(row.volume()))
+                                                    .setRemovedFiles(row.removedInodes())
+                                                    .build())
                             .toList();
                 });
     }

@@ -33,6 +33,8 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.CHANGE_PEOPLE,
                     RpcMethod.READ_KEYS,
                     RpcMethod.CHANGE_KEYS,
+                    RpcMethod.VOLUME_PASSWD,
+                    RpcMethod.VOLUME_REMOVE,
                     RpcMethod.REMOVE_NODE,
                     RpcMethod.CHANGE_NODE);
 

@@ -115,6 +115,15 @@ public final class SessionService {
                                         .filter(row -> row.name().equals(request.getVolume()))
                                         .findFirst()
                                         .orElse(null));
+        if (request.getVolumeId() != 0
+                && (volume == null || volume.id() != request.getVolumeId())) {
+            rpc.reply(
+                    OpenSessionReply.newBuilder()
+                            .setErrno(org.keelfs.base.Errno.ENODEV.number())
+                            .setMessage("the volume '" + request.getVolume() + "' was removed")
+                            .build());
+            return;
+        }
         if (volume == null || rightsOf(rpc, volume) == null) {
             rpc.reply(
                     OpenSessionReply.newBuilder()

@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Random;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.keelfs.base.Clock;
@@ -34,6 +36,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.Origin;
+import org.keelfs.namespace.Orphans;
 import org.keelfs.namespace.PinCommand;
 import org.keelfs.namespace.Removals;
 import org.keelfs.namespace.RenameCommand;
@@ -43,6 +46,7 @@ import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.namespace.VolumeRemovals;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.tables.StoredTables;
@@ -353,6 +357,73 @@ final class TableCheckTest {
             }
         }
         assertTrue(tables.inodesAfter(new InodeId(0), Integer.MAX_VALUE).size() > 20);
+    }
+
+    /** Small steps stop inside of files, and between the names of one file. */
+    @Test
+    void eachStepOfAVolumesRemovalLeavesConsistentTables() {
+        var random = new Random(5);
+        for (int i = 0; i < 3_000; i++) {
+            try {
+                step(random);
+            } catch (FsException _) {
+                // Most random commands are refused.
+            }
+        }
+        tables.removedVolumes().begin(tables.volumes().getFirst());
+        var _ = Orphans.releasePins(tables, ROOT.session(), Integer.MAX_VALUE);
+        int steps = 0;
+        for (; !VolumeRemovals.step(tables, VOLUME, 1 + random.nextInt(3)); steps++) {
+            assertEquals(List.of(), check(), "step " + steps);
+        }
+        var _ = Removals.step(tables, new InodeId(0), Integer.MAX_VALUE);
+        assertTrue(steps > 20);
+        assertEquals(List.of(), check());
+        assertEquals(List.of(), tables.inodesAfter(new InodeId(0), 1));
+        assertEquals(List.of(), tables.chunksAfter(0, 1));
+    }
+
+    @Test
+    void aVolumeWithWrongNamesIsRemovedAndNoOtherOne() {
+        InodeId other = RootDirectory.create(tables, VOLUME + 1, 0, 0, 0777, 1).id();
+        tables.putVolume(new VolumeRow(VOLUME + 1, "w", CHUNK_BYTES, 3, new byte[0], other));
+        long position = 99;
+        for (InodeId named : List.of(dir, InodeId.ROOT, other, new InodeId(99))) {
+            tables.putEntry(
+                    sub,
+                    new EntryRow(Name.of("n" + position), named, FileType.DIRECTORY, position++));
+        }
+        damage(file, 7, new InodeId(0), CHUNK_BYTES + 5L, 0);
+        removeVolume();
+        assertEquals(List.of(), check());
+        assertEquals(
+                List.of(row(other).id()),
+                tables.inodesAfter(new InodeId(0), 9).stream().map(InodeRow::id).toList());
+    }
+
+    @Test
+    void whatHadNoNameInARemovedVolumeIsRemovedByTheRepair() {
+        removeName(InodeId.ROOT, "link");
+        removeName(InodeId.ROOT, "dir");
+        InodeId lone = make(InodeId.ROOT, "lone", FileType.REGULAR);
+        addChunk(lone, 0);
+        removeName(InodeId.ROOT, "lone");
+        removeVolume();
+        for (Finding finding : check()) {
+            assertTrue(Objects.requireNonNull(finding.repair()).apply(tables));
+        }
+        finishRemoval();
+        assertEquals(List.of(), check());
+        assertEquals(List.of(), tables.inodesAfter(new InodeId(0), 1));
+    }
+
+    private void removeVolume() {
+        tables.removedVolumes().begin(tables.volumes().getFirst());
+        finishRemoval();
+    }
+
+    private void finishRemoval() {
+        assertTrue(IntStream.range(0, 9).anyMatch(_ -> VolumeRemovals.step(tables, VOLUME, 100)));
     }
 
     private void step(Random random) {

@@ -1,0 +1,158 @@
+package org.keelfs.metadata.volume;
+
+import java.util.List;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import org.keelfs.base.Clock;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.base.Plural;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.session.Sessions;
+import org.keelfs.namespace.RemovedVolumeRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRemovals;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
+import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
+import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers {@code volume passwd} and {@code volume remove}, and finishes the removals. The tables
+ * have all of their state, so the next leader continues them. Confined to the service's executor.
+ */
+public final class VolumeService {
+    private static final Logger LOG = LoggerFactory.getLogger(VolumeService.class);
+
+    /** Names and chunks of one step: some milliseconds of work, 2,500 files a second. */
+    private static final int ROWS_MAX = 256;
+
+    private final MetadataLog log;
+    private final Executor executor;
+    private final Clock clock;
+    private final Sessions sessions;
+    private final LeaseDriver leases;
+
+    /** The removals take turns. */
+    private int lastVolume;
+
+    private boolean isStepping;
+
+    /** One step of a removal. Answers whether the removal is over. */
+    private record VolumeStepCommand(int volume) implements MetadataCommand<Boolean> {
+        @Override
+        public Boolean apply(Tables tables) {
+            return VolumeRemovals.step(tables, volume, ROWS_MAX);
+        }
+    }
+
+    public VolumeService(ServiceContext context, Sessions sessions, LeaseDriver leases) {
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.sessions = sessions;
+        this.leases = leases;
+    }
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(
+                RpcMethod.VOLUME_PASSWD,
+                VolumePasswdRequest.parser(),
+                (rpc, request) ->
+                        answer(
+                                rpc,
+                                new ReplaceKeyringCommand(request),
+                                "Volume '" + request.getName() + "' has a new password"));
+        routes.add(
+                RpcMethod.VOLUME_REMOVE,
+                VolumeRemoveRequest.parser(),
+                (rpc, request) ->
+                        answer(
+                                rpc,
+                                new RemoveVolumeCommand(
+                                        request, rpc.peer().identity(), clock.wallNs() / 1_000_000),
+                                "Volume '" + request.getName() + "' is being removed"));
+    }
+
+    /**
+     * A refusal waits for a sync too: it tells a caller who repeats a removal that the removal is
+     * done.
+     */
+    private void answer(RpcRequest rpc, MetadataCommand<Integer> command, String done) {
+        var _ =
+                log.submit(command)
+                        .handle(
+                                (applied, failure) -> {
+                                    if (failure == null) {
+                                        LOG.info("{}", done);
+                                        return VolumeChangeReply.newBuilder()
+                                                .setEndedInvitations(applied.result())
+                                                .build();
+                                    }
+                                    if (Futures.cause(failure) instanceof FsException e) {
+                                        return VolumeChangeReply.newBuilder()
+                                                .setErrno(e.errno().number())
+                                                .setMessage(String.valueOf(e.getMessage()))
+                                                .build();
+                                    }
+                                    throw new CompletionException(failure);
+                                })
+                        .thenComposeAsync(reply -> log.syncRead().thenApply(_ -> reply), executor)
+                        .whenCompleteAsync(
+                                (reply, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(reply);
+                                    } else {
+                                        LOG.warn("{} failed: {}", rpc.method(), failure.toString());
+                                        rpc.fail(RpcStatus.UNREACHABLE, "the log does not commit");
+                                    }
+                                },
+                                executor);
+    }
+
+    /** Does one step. Called ten times a second. */
+    public void tick() {
+        RemovedVolumeRow row =
+                isStepping ? null : log.read(tables -> tables.removedVolumes().next(lastVolume));
+        if (row == null) {
+            return;
+        }
+        VolumeRow volume = row.volume();
+        lastVolume = volume.id();
+        for (Sessions.Session session : List.copyOf(sessions.all())) {
+            if (session.volume() == volume.id() && leases.isOpen(session.id())) {
+                leases.evictNow(session.id(), "its volume is removed");
+            }
+        }
+        isStepping = true;
+        var _ =
+                log.submit(new VolumeStepCommand(volume.id()))
+                        .whenCompleteAsync(
+                                (step, failure) -> {
+                                    isStepping = false;
+                                    if (failure != null) {
+                                        // The log has reported it. The next tick tries again.
+                                        LOG.debug(
+                                                "A step of the removal of '{}' failed",
+                                                volume.name(),
+                                                failure);
+                                    } else if (step.result()) {
+                                        LOG.info(
+                                                "Volume '{}' is removed, with {}",
+                                                volume.name(),
+                                                Plural.of(row.removedInodes(), "inode"));
+                                    }
+                                },
+                                executor);
+    }
+}
