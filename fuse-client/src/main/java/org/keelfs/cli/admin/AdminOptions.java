@@ -48,8 +48,7 @@ public final class AdminOptions {
     }
 
     boolean isPerson() {
-        return dir == null
-                && config == null
+        return !isGiven()
                 && LoginFiles.ofThisUser().isLoggedIn()
                 && !(Files.isReadable(paths().admin()) && Files.isReadable(load().key()));
     }

@@ -142,7 +142,7 @@ final class LimitedMountTest {
       admin() { keelfs "$@" --dir "$RUN"; }
       umask 077; echo first-password >scratch.pass; mkdir scratch
       admin volume create scratch --replicas 1 --password-file scratch.pass
-      keelfs mount scratch scratch --config "$RUN"/conf/mount1.yaml \\
+      keelfs mount scratch scratch --config "$RUN"/conf/client.yaml \\
         -o password-file=$HOME/scratch.pass,state-dir=$HOME/scratch.state,metrics-port=0 >scratch.out 2>&1 </dev/null &
       until grep -q " $HOME/scratch " /proc/mounts; do kill -0 $! || { cat scratch.out; exit 1; }; sleep 0.1; done
       admin volume passwd scratch --password-file scratch.pass
