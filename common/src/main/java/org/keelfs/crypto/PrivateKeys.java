@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
+import org.keelfs.base.Invariant;
 import org.keelfs.wire.proto.KeysProto.SlotValue;
 
 /**
@@ -68,6 +69,11 @@ public final class PrivateKeys {
         return ByteString.copyFrom(Hkdf.derive(NO_SALT, forMember().value.toByteArray(), DIGEST));
     }
 
+    /** Whether these are an owner's keys. Only they can derive a secret generation. */
+    public boolean areOfOwner() {
+        return !value.getSeed().isEmpty();
+    }
+
     /** The secrets of the other members, by their names. Only the owner has any. */
     public Map<String, SlotSecret> members() {
         var all = new TreeMap<String, SlotSecret>();
@@ -86,6 +92,7 @@ public final class PrivateKeys {
 
     /** The owner's keys with all generations up to this one. */
     public PrivateKeys upTo(int generation) {
+        Invariant.check(areOfOwner(), "a member has no seed");
         var next = value.toBuilder();
         for (int i = generation() + 1; i <= generation; i++) {
             next.addGenerations(

@@ -300,7 +300,7 @@ public final class AdminConnection implements AutoCloseable {
     }
 
     /** Throws if the answer is an error. */
-    void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
+    public void changeKeys(ChangeKeysRequest.Builder request) throws InterruptedException {
         var reply = call(RpcMethod.CHANGE_KEYS, request.build(), ChangeKeysReply.parser());
         check(reply.getErrno(), reply.getMessage());
     }

@@ -105,13 +105,13 @@ record PrivateVolume(LoginFiles files, AdminConnection server, String name)
 
     /** Begins a change by the owner. */
     SlotChange begin(ReadKeysReply present) throws IOException {
-        if (!isOwner(present)) {
+        PrivateKeys keys = open(present);
+        if (!isOwner(present) || !keys.areOfOwner()) {
             throw new CliException(
                     ExitCode.REFUSED,
                     "only its owner %s changes the members of '%s'"
                             .formatted(Printable.of(present.getOwner()), name));
         }
-        PrivateKeys keys = open(present);
         return new SlotChange(
                 present,
                 Objects.requireNonNull(files.privateSecret(name)),

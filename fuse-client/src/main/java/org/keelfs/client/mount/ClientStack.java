@@ -176,7 +176,7 @@ public final class ClientStack implements AutoCloseable {
         session.open();
         keepCertificate();
 
-        this.keeper = new KeyKeeper(config, password, session);
+        this.keeper = KeyKeeper.of(config, password, session);
         VolumeKeys keys = keeper.keys();
         this.cache = new MetadataCache(config.inodesMax(), DIRECTORIES_MAX);
         this.plainNames = new PlainNames(keys, cache);

@@ -2,6 +2,7 @@ package org.keelfs.client.mount;
 
 import com.google.protobuf.ByteString;
 import java.nio.charset.StandardCharsets;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -13,6 +14,7 @@ import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.ReadKeysRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,7 +23,7 @@ final class KeyKeeper {
     private static final Logger LOG = LoggerFactory.getLogger(KeyKeeper.class);
 
     private final String volume;
-    private final MetadataSession session;
+    private final Supplier<ReadKeysReply> server;
     private final SeenKeys seen;
 
     /** Null for a volume with a password. */
@@ -33,31 +35,27 @@ final class KeyKeeper {
      * Opens the keys. EKEYREJECTED for keys that this client cannot open, or must not use.
      *
      * @param password of the volume, or the text of a {@link SlotSecret}
+     * @param server fetches her slot of a private volume
      */
-    KeyKeeper(MountConfig config, byte[] password, MetadataSession session) {
-        this.volume = config.volume();
-        this.session = session;
-        this.seen = SeenKeys.beside(config.cert(), volume);
+    KeyKeeper(SeenKeys seen, byte[] password, VolumeInfo info, Supplier<ReadKeysReply> server) {
+        this.volume = seen.volume();
+        this.server = server;
+        this.seen = seen;
         this.secret = SlotSecret.parse(new String(password, StandardCharsets.UTF_8));
         if (secret == null) {
             seen.requireNoEarlierVolume(null);
-            if (!session.volume().getOwner().isEmpty()) {
+            if (!info.getOwner().isEmpty()) {
                 throw noKey();
             }
-            this.keys =
-                    VolumeKeys.of(
-                            Keyring.open(session.volume().getKeyring().toByteArray(), password));
+            this.keys = VolumeKeys.of(Keyring.open(info.getKeyring().toByteArray(), password));
         } else {
-            if (config.allowOther()) {
-                throw new FsException(
-                        Errno.EINVAL, "a private volume cannot be mounted with allow_other");
-            }
+
             this.keys = VolumeKeys.ofPrivate(first(secret).masterKey(), this::fetch);
         }
     }
 
     private PrivateKeys first(SlotSecret own) {
-        PrivateKeys opened = own.open(ask().getSlot(), volume);
+        PrivateKeys opened = own.open(server.get().getSlot(), volume);
         if (opened == null) {
             throw noKey();
         }
@@ -83,13 +81,26 @@ final class KeyKeeper {
         return keys;
     }
 
-    private ReadKeysReply ask() {
-        var request = ReadKeysRequest.newBuilder().setVolume(volume).build();
-        return session.call(RpcMethod.READ_KEYS, _ -> request, ReadKeysReply.parser());
+    /** Opens the keys of a session's volume. */
+    static KeyKeeper of(MountConfig config, byte[] password, MetadataSession session) {
+        var request = ReadKeysRequest.newBuilder().setVolume(config.volume()).build();
+        var keeper =
+                new KeyKeeper(
+                        SeenKeys.beside(config.cert(), config.volume()),
+                        password,
+                        session.volume(),
+                        () ->
+                                session.call(
+                                        RpcMethod.READ_KEYS, _ -> request, ReadKeysReply.parser()));
+        if (keeper.keys.isPrivate() && config.allowOther()) {
+            throw new FsException(
+                    Errno.EINVAL, "a private volume cannot be mounted with allow_other");
+        }
+        return keeper;
     }
 
     private void fetch() {
-        ReadKeysReply reply = ask();
+        ReadKeysReply reply = server.get();
         onKeys(reply.getGeneration(), reply.getSlot());
     }
 

@@ -123,7 +123,7 @@ public record ChangeKeysCommand(
     }
 
     /** The owner's own slot stays, because her recovery code may still open it. */
-    private void offer(Tables tables, Members.Membership giver) {
+    private void offer(Tables tables, Members.AskingMember giver) {
         int volume = giver.volume().id();
         MemberRow owner =
                 Objects.requireNonNull(tables.people().member(volume, giver.owner().user()));
@@ -138,7 +138,7 @@ public record ChangeKeysCommand(
                                 request.getOffer().toByteArray()));
     }
 
-    private boolean set(Tables tables, Members.Membership asking, SetSlots next) {
+    private boolean set(Tables tables, Members.AskingMember asking, SetSlots next) {
         VolumeOwner owner = asking.owner();
         if (!asking.isOwner()) {
             throw new FsException(
@@ -187,7 +187,7 @@ public record ChangeKeysCommand(
         return advances;
     }
 
-    private void advance(Tables tables, Members.Membership asking, int generation) {
+    private void advance(Tables tables, Members.AskingMember asking, int generation) {
         int last = new Accounts(tables).lastGeneration(asking.owner());
         if (generation > MessageLimits.GENERATIONS_MAX) {
             throw usedUp();

@@ -21,7 +21,7 @@ public final class Members {
     private final Accounts accounts;
 
     /** A private volume, and the member who asks. */
-    record Membership(VolumeRow volume, VolumeOwner owner, MemberRow own) {
+    record AskingMember(VolumeRow volume, VolumeOwner owner, MemberRow own) {
         boolean isOwner() {
             return own.account().equals(owner.account());
         }
@@ -58,19 +58,19 @@ public final class Members {
     }
 
     /** ENOENT unless the caller is a member. She learns nothing about the volumes of others. */
-    Membership require(PeerIdentity caller, String name) {
+    AskingMember require(PeerIdentity caller, String name) {
         for (VolumeRow volume : tables.volumes()) {
             VolumeOwner owner = volume.owner();
             MemberRow own = volume.name().equals(name) ? memberOf(caller, volume) : null;
             if (owner != null && own != null) {
-                return new Membership(volume, owner, own);
+                return new AskingMember(volume, owner, own);
             }
         }
         throw new FsException(Errno.ENOENT, "you are no member of a private volume '" + name + "'");
     }
 
     /** The reply without the mounts. Removed users are no members. */
-    ReadKeysReply.Builder describe(Membership asking) {
+    ReadKeysReply.Builder describe(AskingMember asking) {
         VolumeOwner owner = asking.owner();
         var reply =
                 ReadKeysReply.newBuilder()

@@ -193,7 +193,7 @@ public final class PeopleService {
                     log.read(
                             tables -> {
                                 var members = new Members(tables);
-                                Members.Membership asking =
+                                Members.AskingMember asking =
                                         members.require(rpc.peer().identity(), request.getVolume());
                                 return members.describe(asking)
                                         .addAllMountsBehind(mountsBehind(asking))
@@ -212,7 +212,7 @@ public final class PeopleService {
      * The mounts that may still write under older keys. A silent one has no lease after its term,
      * and gets the keys with its next renewal.
      */
-    private List<String> mountsBehind(Members.Membership asking) {
+    private List<String> mountsBehind(Members.AskingMember asking) {
         return sessions.all().stream()
                 .filter(each -> each.volume() == asking.volume().id() && leases.isOpen(each.id()))
                 .filter(each -> each.keyGeneration() < asking.owner().generation())

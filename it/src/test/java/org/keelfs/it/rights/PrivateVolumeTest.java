@@ -1,0 +1,133 @@
+package org.keelfs.it.rights;
+
+import com.google.protobuf.ByteString;
+import java.nio.file.Path;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.crypto.SlotSecret;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
+import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
+import org.keelfs.wire.proto.KeysProto.SetSlots;
+import org.keelfs.wire.proto.MetadataProto.RoleValue;
+
+/** A private volume with the real commands, against its operator and a former member. */
+@Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class PrivateVolumeTest {
+    /** Compression leaves random text as it is. */
+    private final String secret = UUID.randomUUID().toString().replace("-", "");
+
+    private final String control = UUID.randomUUID().toString().replace("-", "");
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    Path directory;
+
+    @TempDir Path home;
+
+    @Test
+    void neitherAnOperatorNorAFormerMemberReadsIt() throws Exception {
+        try (var devices =
+                new Devices(
+                        Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run")),
+                        home)) {
+            devices.run(
+                    """
+        for user in alice bob; do on $user login $(admin user add $user); done
+        on alice volume create diary --private --replicas 1
+        start alice diary
+        """);
+            worksOnHerMount(devices);
+            ByteString oldSlot = isShared(devices);
+            isTakenBack(devices, oldSlot);
+            noServerHasANameOrContents(devices);
+        }
+    }
+
+    private void worksOnHerMount(Devices devices) {
+        devices.run(
+                """
+        secret=%s; cd alice.mnt; umask 022
+        mkdir $secret; echo $secret >$secret/$secret.txt; ln -s $secret/$secret.txt link
+        setfattr -n user.note -v $secret link
+        same $secret $(cat link); same $secret $(getfattr --only-values -n user.note link)
+        echo before >kept; echo before >changed; sync kept changed link
+        """
+                        .formatted(secret));
+    }
+
+    /** Returns the slot of the member. */
+    private static ByteString isShared(Devices devices) throws Exception {
+        devices.run(
+                """
+        on bob volume accept $(on alice volume grant diary bob --role reader)
+        same before $(on bob get /changed -)
+        """);
+        try (var server = AdminConnection.of(devices.login("bob"))) {
+            return server.readKeys("diary").getSlot();
+        }
+    }
+
+    private static void isTakenBack(Devices devices, ByteString oldSlot) throws Exception {
+        devices.run(
+                """
+        on alice volume revoke diary bob
+        echo after. | dd of=alice.mnt/changed conv=notrunc,fsync status=none
+        fails "no volume" on bob ls
+        """);
+        giveBobAllDisks(devices, oldSlot);
+        devices.run(
+                """
+        same before $(on bob get /kept -)
+        fails "whose tag is right" on bob get /changed -
+        same after. $(on alice get /changed -)
+        """);
+    }
+
+    /**
+     * A server that helps bob: he gets his right and his old slot back. The owner's certificate can
+     * send that.
+     */
+    private static void giveBobAllDisks(Devices devices, ByteString oldSlot) throws Exception {
+        LoginFiles alice = devices.login("alice");
+        SlotSecret own = Objects.requireNonNull(alice.privateSecret("diary"));
+        try (var server = AdminConnection.of(alice)) {
+            ReadKeysReply now = server.readKeys("diary");
+            var set =
+                    SetSlots.newBuilder()
+                            .setOldSlot(now.getSlot())
+                            .setGeneration(now.getGeneration())
+                            .setDigest(now.getDigest());
+            set.addMembersBuilder()
+                    .setUser("alice")
+                    .setRole(RoleValue.ROLE_WRITER)
+                    .setSlot(own.encrypt(Objects.requireNonNull(own.open(now.getSlot(), "diary"))));
+            set.addMembersBuilder().setUser("bob").setRole(RoleValue.ROLE_READER).setSlot(oldSlot);
+            server.changeKeys(ChangeKeysRequest.newBuilder().setVolume("diary").setSet(set));
+        }
+    }
+
+    /** The name of a file in an ordinary volume shows that the search finds what is there. */
+    private void noServerHasANameOrContents(Devices devices) {
+        devices.run(
+                """
+        secret=%s; control=%s; touch '%s'/$control; sync '%3$s'
+        mkdir found; admin metadata backup backup.zip; admin debug collect debug.zip
+        admin audit show --json >found/audit
+        python3 -m zipfile -e backup.zip found/backup; python3 -m zipfile -e debug.zip found/debug
+        for zip in $(find found -name '*.zip'); do python3 -m zipfile -e $zip $zip.d; done
+        for place in found/audit found/backup "$RUN"; do grep -rqa --exclude-dir='mnt*' $control "$place"; done
+        for each in $secret her-password $(cat alice/keelfs/volumes/diary); do
+          same "" "$(grep -rla --exclude-dir='mnt*' $each found "$RUN" || true)"
+        done
+        """
+                        .formatted(secret, control, devices.cluster().mount()));
+    }
+}
