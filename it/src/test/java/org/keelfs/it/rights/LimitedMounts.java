@@ -149,7 +149,7 @@ final class LimitedMounts implements AutoCloseable {
                             """
      for point in $(awk -v below=$HOME/ 'index($2, below) == 1 { print $2 }' /proc/mounts); do
        umount $point || umount -l $point
-       for i in $(seq 300); do grep -qsa "[m]ain.$point" /proc/[0-9]*/cmdline || break; sleep 0.1; done
+       for i in $(seq 300); do grep -qsa "[a-z].$point" /proc/[0-9]*/cmdline || break; sleep 0.1; done
      done
      touch expected-warnings; grep -shE 'WARN|ERROR|Exception' *.log | grep -vxFf expected-warnings || true
      """);

@@ -22,7 +22,9 @@ import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.posix.PosixChecks;
 
-/** Programs and commands on a squashed host, for a reader and for a person. */
+/**
+ * Programs and commands on a squashed host, for a reader, for a person, and in her private volume.
+ */
 @Tag(Tags.WORKLOADS)
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class LimitedWorkloadTest {
@@ -38,6 +40,8 @@ final class LimitedWorkloadTest {
     static void start() throws IOException {
         mounts = new LimitedMounts(directory, home);
         mounts.start();
+        mounts.run(
+                "echo her-password | alice keelfs volume create vault --private --replicas 1 --password-file -; install -d -o 1 vault; start vault alice keelfs mount vault");
         mounts.compile("/rights/tree");
         mounts.compile("/posix/checks");
         mounts.compile("/posix/differ");
@@ -57,7 +61,8 @@ final class LimitedWorkloadTest {
                 """
     mount=%s; name=%s-$mount
     if [ $mount = host ]; then here=1001 there=1001; else here=1 there=1500; fi
-    install -d -o $there -g $there root/$name; install -d -o $here -g $here $name
+    if [ $mount = vault ]; then alice mkdir vault/$name; else install -d -o $there -g $there root/$name; fi
+    install -d -o $here -g $here $name
     cat >$name.sh <<'END'
     %s
     END
@@ -74,7 +79,7 @@ final class LimitedWorkloadTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"host", "person"})
+    @ValueSource(strings = {"host", "person", "vault"})
     void theConformanceChecksOfOneUserPass(String mount) {
         var checks = new ArrayList<>(PosixChecks.ALL);
         checks.removeAll(List.of("attributes", "special", "setuid_bits"));
@@ -88,7 +93,7 @@ final class LimitedWorkloadTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"host", "person"})
+    @ValueSource(strings = {"host", "person", "vault"})
     void gitCpAndRsyncWork(String mount) {
         assertEquals(
                 "two\none\n",

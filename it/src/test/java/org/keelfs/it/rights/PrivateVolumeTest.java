@@ -45,9 +45,13 @@ final class PrivateVolumeTest {
         start alice diary
         """);
             worksOnHerMount(devices);
+            leavesAProgramWaiting(devices);
+            keepsTheLimitsOfPosix(devices);
             ByteString oldSlot = isShared(devices);
             isTakenBack(devices, oldSlot);
+            onlyHerHostNamesTheWait(devices);
             noServerHasANameOrContents(devices);
+            endsTheWait(devices);
         }
     }
 
@@ -59,6 +63,51 @@ final class PrivateVolumeTest {
         setfattr -n user.note -v $secret link
         same $secret $(cat link); same $secret $(getfattr --only-values -n user.note link)
         echo before >kept; echo before >changed; sync kept changed link
+        """
+                        .formatted(secret));
+    }
+
+    /**
+     * The mount reports this wait to the server. The program's name has 15 characters of the
+     * secret.
+     */
+    private void leavesAProgramWaiting(Devices devices) {
+        devices.run(
+                """
+        secret=%s; program=alice.mnt/$secret/$secret; lock=$program.lock; cp $(command -v flock) $program
+        flock $lock sh -c 'echo $$ >waiter; exec $0 -w 300 $1 true' $program $lock >/dev/null 2>&1 </dev/null &
+        """
+                        .formatted(secret));
+    }
+
+    private void onlyHerHostNamesTheWait(Devices devices) {
+        devices.run(
+                """
+        until [[ $(admin status --json) == *'a lock of process'* ]]; do sleep 0.5; done
+        getfattr --only-values -n system.keelfs.waits alice.mnt >waits; grep -q /%1$s/%1$s.lock waits
+        """
+                        .formatted(secret));
+    }
+
+    private void endsTheWait(Devices devices) {
+        devices.run("kill $(cat waiter); flock alice.mnt/%1$s/%1$s.lock true".formatted(secret));
+    }
+
+    /** The longest name, target and attribute. Commands are other clients than the mount. */
+    private void keepsTheLimitsOfPosix(Devices devices) {
+        devices.run(
+                """
+        secret=%s; long=$secret$(printf %%0223d 0); target=$secret$(printf %%04063d 0)
+        value=$secret$(printf %%065504d 0); attribute=user.${long:0:250}
+        mkdir alice.mnt/$long; cd alice.mnt/$long
+        echo text >file; ln file hard; mv file ../moved; mv ../moved $long; ln -s $target link
+        setfattr -n $attribute -v $value hard; sync hard .
+        same 4095 $(stat -c %%s link); same $target $(readlink link)
+        same $value $(getfattr --only-values -n $attribute $long)
+        same $attribute $(getfattr hard | grep ^user)
+        fails "too long" touch ${long}x; fails "not permitted" setfattr -n trusted.$secret -v 1 hard
+        cd $HOME; same text $(on alice get /$long/$long -)
+        on alice block create $secret --size 1M; same $secret $(ls alice.mnt/block-devices)
         """
                         .formatted(secret));
     }
@@ -124,7 +173,7 @@ final class PrivateVolumeTest {
         python3 -m zipfile -e backup.zip found/backup; python3 -m zipfile -e debug.zip found/debug
         for zip in $(find found -name '*.zip'); do python3 -m zipfile -e $zip $zip.d; done
         for place in found/audit found/backup "$RUN"; do grep -rqa --exclude-dir='mnt*' $control "$place"; done
-        for each in $secret her-password $(cat alice/keelfs/volumes/diary); do
+        for each in ${secret:0:15} her-password $(cat alice/keelfs/volumes/diary); do
           same "" "$(grep -rla --exclude-dir='mnt*' $each found "$RUN" || true)"
         done
         """
