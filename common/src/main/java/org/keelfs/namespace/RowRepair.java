@@ -206,6 +206,20 @@ public sealed interface RowRepair {
         }
     }
 
+    /** Corrects a usage sum by a difference, as commands change the sum all the time. */
+    record Sum(QuotaAccount account, Usage difference) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            boolean exists =
+                    account.kind() != QuotaAccount.Kind.DIRECTORY
+                            || tables.inode(new InodeId(account.id())) != null;
+            if (exists) {
+                tables.usage().correct(account, difference);
+            }
+            return exists;
+        }
+    }
+
     /** Corrects a counter by a difference, as commands change it all the time. */
     record Count(Counter counter, long delta) implements RowRepair {
         @Override

@@ -80,6 +80,9 @@ public interface Tables extends NamespaceTables {
     /** Users, groups, roles and the rights of hosts. */
     PeopleTables people();
 
+    /** Usage sums and quotas. */
+    UsageTables usage();
+
     List<RevocationRow> revocations();
 
     void putRevocation(RevocationRow row);

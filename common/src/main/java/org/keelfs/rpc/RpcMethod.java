@@ -99,6 +99,16 @@ public enum RpcMethod {
     READ_KEYS(180),
     /** Person: ChangeKeysRequest, ChangeKeysReply. */
     CHANGE_KEYS(181),
+    /** RoomRequest, RoomReply. */
+    ROOM(190),
+    /**
+     * Metadata server to client, on the client's connection: QuotaNoticeRequest, QuotaNoticeReply.
+     */
+    QUOTA_NOTICE(191),
+    /** Admin: SetQuotaRequest, SetQuotaReply. */
+    SET_QUOTA(192),
+    /** Admin: ListQuotasRequest, ListQuotasReply. */
+    LIST_QUOTAS(193),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

@@ -51,6 +51,12 @@ final class Keys {
     static final byte LAST_CHANGE = 38;
     static final byte MEMBER = 60;
 
+    /** These three go on with volume:4 kind:1 id:8. */
+    static final byte USAGE = 65;
+
+    static final byte QUOTA = 66;
+    static final byte CARRY = 67;
+
     private Keys() {}
 
     static byte[] of(long number) {

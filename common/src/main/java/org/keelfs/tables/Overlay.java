@@ -3,6 +3,7 @@ package org.keelfs.tables;
 import java.util.Arrays;
 import java.util.Iterator;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,7 +63,20 @@ public final class Overlay implements KeySpace {
         if (value == null && !cachesReads) {
             return base.get(family, key);
         }
-        value = value == null ? read.get(family, key) : value;
+        if (value == null) {
+            return original(family, key);
+        }
+        return isDeleted(value) ? null : value;
+    }
+
+    /** The keys of a family that this overlay changes. */
+    Set<byte[]> changedKeys(Family family) {
+        return changes.rows(family).keySet();
+    }
+
+    /** The row without the changes of this overlay. Only for the overlay of one command. */
+    byte @Nullable [] original(Family family, byte[] key) {
+        byte[] value = read.get(family, key);
         if (value == null) {
             byte[] stored = base.get(family, key);
             value = stored == null ? DELETED : stored;

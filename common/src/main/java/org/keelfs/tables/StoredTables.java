@@ -3,6 +3,7 @@ package org.keelfs.tables;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
@@ -27,6 +28,7 @@ import org.keelfs.namespace.RemovedVolumeTables;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.UsageTables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.namespace.XattrRow;
 
@@ -42,6 +44,13 @@ public final class StoredTables implements Tables {
 
     public StoredTables(KeySpace keys) {
         this.keys = keys;
+    }
+
+    /** Applies a command as one record: the command, and then the changes of the usage sums. */
+    public static <T> T applyRecord(Overlay changes, Function<Tables, T> command) {
+        T result = command.apply(new StoredTables(changes));
+        new UsageChanges(new StoredUsage(changes)).follow(changes);
+        return result;
     }
 
     /** Empty tables in memory, for tests and the simulator. */
@@ -421,6 +430,11 @@ public final class StoredTables implements Tables {
     @Override
     public PeopleTables people() {
         return new StoredPeople(keys);
+    }
+
+    @Override
+    public UsageTables usage() {
+        return new StoredUsage(keys);
     }
 
     @Override

@@ -21,6 +21,7 @@ import org.keelfs.wire.proto.LimitsProto;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.NodeProto;
 import org.keelfs.wire.proto.PeopleProto;
+import org.keelfs.wire.proto.QuotaProto;
 import org.keelfs.wire.proto.RpcProto;
 
 /**
@@ -33,6 +34,7 @@ class MessageLimitsTest {
                             RpcProto.getDescriptor(),
                             NodeProto.getDescriptor(),
                             AuditProto.getDescriptor(),
+                            QuotaProto.getDescriptor(),
                             MetadataProto.getDescriptor(),
                             PeopleProto.getDescriptor())
                     .flatMap(file -> file.getMessageTypes().stream())

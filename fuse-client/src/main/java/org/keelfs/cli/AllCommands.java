@@ -8,6 +8,7 @@ import org.keelfs.cli.admin.HealCommand;
 import org.keelfs.cli.admin.MetadataServersCommand;
 import org.keelfs.cli.admin.NodeCommand;
 import org.keelfs.cli.admin.PkiCommand;
+import org.keelfs.cli.admin.QuotaCommand;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.cluster.ClusterCommand;
@@ -16,6 +17,7 @@ import org.keelfs.cli.cluster.UpCommand;
 import org.keelfs.cli.mount.AccessCommand;
 import org.keelfs.cli.mount.BenchCommand;
 import org.keelfs.cli.mount.BlockCommand;
+import org.keelfs.cli.mount.DuCommand;
 import org.keelfs.cli.mount.GetCommand;
 import org.keelfs.cli.mount.LsCommand;
 import org.keelfs.cli.mount.MountCommand;
@@ -57,6 +59,8 @@ import picocli.CommandLine.Command;
             PutCommand.class,
             GetCommand.class,
             LsCommand.class,
+            DuCommand.class,
+            QuotaCommand.class,
             BlockCommand.class,
             StatusCommand.class,
             DashboardCommand.class,

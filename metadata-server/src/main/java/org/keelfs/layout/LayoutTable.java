@@ -27,6 +27,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.Reach;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.SessionPermissions;
@@ -66,6 +67,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     private final LayoutRules rules;
     private final LongSupplier epochs;
     private final Placer placer;
+    private final QuotaBound bound = new QuotaBound();
     private final Map<ChunkId, Sealing> sealings = BoundedMap.fifo(SEALINGS_MAX);
 
     /** The latest chunks that writers have handed over. All others need a fresh epoch. */
@@ -184,6 +186,13 @@ public final class LayoutTable<R extends ChunkRequest> {
                         leases.lastEviction());
         boolean sealerLives = row != null && sealing != null && lives(row, sealing);
         LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
+        if (inFile && (decision == LayoutDecision.CREATE || decision == LayoutDecision.COPY)) {
+            bound.requireChunk(
+                    tables,
+                    request.volume,
+                    inode,
+                    FileSize.chunkEnd(want.index(), volume.chunkBytes()));
+        }
         if (rules.needsRecall(ask, decision) && !request.recalled.contains(want.inode())) {
             request.toRecall.add(want.inode());
             return null;

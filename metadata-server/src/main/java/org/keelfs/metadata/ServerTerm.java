@@ -58,6 +58,8 @@ import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NodeOrders;
 import org.keelfs.metadata.service.NodeService;
+import org.keelfs.metadata.service.QuotaLists;
+import org.keelfs.metadata.service.QuotaService;
 import org.keelfs.metadata.service.ReadService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
@@ -285,6 +287,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);
         startTicks(base, missedWrites::record, arrival::tick);
+        new QuotaService(context, gate, sessionService, sessions).addTo(routes);
         orders.addTo(routes);
         cluster.addTo(routes);
         fsck.addTo(routes);
@@ -301,6 +304,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         startTicks(base, audit::tick);
         var routes = new RpcRoutes();
         new AuditService(base.log(), audit, readers).addTo(routes);
+        new QuotaLists(base.log(), readers).addTo(routes);
         return routes;
     }
 

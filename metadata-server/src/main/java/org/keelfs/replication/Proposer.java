@@ -83,7 +83,7 @@ public final class Proposer {
     /** Applies a command as one record. A command that throws changes nothing. */
     public <T> T apply(Function<Tables, T> command, long nowNs) {
         var changes = new Overlay(view);
-        T result = command.apply(new StoredTables(changes));
+        T result = StoredTables.applyRecord(changes, command);
         Layer last = layers.peekLast();
         boolean gathers = last != null && last.parts == null && last.bytes < ENTRY_BYTES;
         Layer layer = last != null && gathers ? last : new Layer(view, appliedPosition, nowNs);

@@ -15,6 +15,7 @@ import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.report.PeopleReport;
+import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
@@ -67,6 +68,9 @@ import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIReply;
 import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
@@ -280,6 +284,23 @@ public final class AdminConnection implements AutoCloseable {
                 request -> {
                     try {
                         return call(RpcMethod.LIST_PEOPLE, request, ListPeopleReply.parser());
+                    } catch (InterruptedException e) {
+                        Thread.currentThread().interrupt();
+                        throw new FsException(Errno.EINTR, "interrupted", e);
+                    }
+                });
+    }
+
+    void setQuota(SetQuotaRequest request) throws InterruptedException {
+        var reply = call(RpcMethod.SET_QUOTA, request, SetQuotaReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+    }
+
+    List<QuotaReport> quotas() {
+        return QuotaReport.all(
+                request -> {
+                    try {
+                        return call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.parser());
                     } catch (InterruptedException e) {
                         Thread.currentThread().interrupt();
                         throw new FsException(Errno.EINTR, "interrupted", e);

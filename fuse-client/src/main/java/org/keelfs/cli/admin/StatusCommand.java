@@ -10,6 +10,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
+import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -107,6 +108,7 @@ public final class StatusCommand implements Callable<Integer> {
         health.attention().stream().skip(1).forEach(System.out::println);
         status.getVolumeRemovalsList()
                 .forEach(each -> System.out.println("volume " + VolumeListing.describe(each)));
+        QuotaReport.alerts(status).forEach(alert -> System.out.println(alert.text()));
         List<String> roots = status.getRootHostsList();
         if (!roots.isEmpty()) {
             System.out.printf(

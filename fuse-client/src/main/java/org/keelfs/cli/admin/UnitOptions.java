@@ -25,7 +25,7 @@ public final class UnitOptions {
         }
     }
 
-    /** The size of a block device, bytes. */
+    /** The size of a block device or a quota, bytes. */
     public static final class DeviceSize implements ITypeConverter<Long> {
         @Override
         public Long convert(String text) {

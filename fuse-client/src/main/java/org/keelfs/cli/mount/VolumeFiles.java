@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -17,6 +18,7 @@ import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.Opened;
+import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -54,6 +56,13 @@ final class VolumeFiles {
     /** Attributes of the file at a path. */
     Attributes attributes(String path) {
         return resolve(components(path), path);
+    }
+
+    /** The value of {@link MountQuotas#USAGE}. */
+    String usage(String path) {
+        return new String(
+                files.getXattr(call, attributes(path).inode(), MountQuotas.USAGE),
+                StandardCharsets.US_ASCII);
     }
 
     /** The entries of a directory by name, or the file itself. */
@@ -219,8 +228,11 @@ final class VolumeFiles {
     }
 
     private void write(InodeId inode, long handle, long offset, ByteBuffer bytes) {
-        // Writes all bytes, or throws.
-        int _ = files.write(call, inode, handle, offset, bytes, O_WRONLY, false, false);
+        // A write is short at the end of a quota. The next one throws.
+        for (int done = 0; done < bytes.remaining(); ) {
+            ByteBuffer rest = bytes.slice(bytes.position() + done, bytes.remaining() - done);
+            done += files.write(call, inode, handle, offset + done, rest, O_WRONLY, false, false);
+        }
     }
 
     private InodeId makeDirectories(List<Name> components, String path) {

@@ -61,7 +61,16 @@ public final class UnlinkGrace {
 
     /** Closes the files whose time is over. Called about every second. Waits for the server. */
     public void closeDue() {
-        List<InodeId> due = takeDue();
+        closeUntil(System.nanoTime());
+    }
+
+    /** Closes all files now, because a quota needs their room. Waits for the server. */
+    public void closeAll() {
+        closeUntil(System.nanoTime() + KEPT_NS);
+    }
+
+    private void closeUntil(long untilNs) {
+        List<InodeId> due = takeDue(untilNs);
         while (!due.isEmpty()) {
             List<InodeId> unpinned = new ArrayList<>();
             for (InodeId inode : due) {
@@ -72,7 +81,7 @@ public final class UnlinkGrace {
                 }
             }
             unpin(unpinned);
-            due = takeDue();
+            due = takeDue(untilNs);
         }
     }
 
@@ -98,10 +107,9 @@ public final class UnlinkGrace {
         }
     }
 
-    private synchronized List<InodeId> takeDue() {
-        long now = System.nanoTime();
+    private synchronized List<InodeId> takeDue(long untilNs) {
         List<InodeId> due = new ArrayList<>();
-        while (due.size() < BATCH_MAX && !kept.isEmpty() && kept.peek().untilNs - now <= 0) {
+        while (due.size() < BATCH_MAX && !kept.isEmpty() && kept.peek().untilNs - untilNs <= 0) {
             due.add(kept.remove().inode);
         }
         return due;

@@ -71,6 +71,7 @@ public final class MetadataSession implements AutoCloseable {
     private final SessionOpener opener;
     private final RetryPauses pauses = new RetryPauses();
     private final Admission admission = new Admission();
+    private final ServerNews news = new ServerNews();
     private final ThrottledLog errors = new ThrottledLog(LOG::error);
     private final ScheduledExecutorService timer;
     private final Executor blocking;
@@ -79,7 +80,6 @@ public final class MetadataSession implements AutoCloseable {
     private volatile @Nullable OpenSession session;
 
     private volatile long serverAheadMs;
-    private volatile boolean serverFull;
 
     private volatile boolean closed;
     private @Nullable ScheduledFuture<?> renewal;
@@ -160,9 +160,8 @@ public final class MetadataSession implements AutoCloseable {
         return Math.max(0, term.leftNs());
     }
 
-    /** Whether the server's disk has only its reserve left, as of the last renewal. */
-    public boolean isServerFull() {
-        return serverFull;
+    public ServerNews news() {
+        return news;
     }
 
     /** Server time, milliseconds since 1970. */
@@ -397,7 +396,7 @@ public final class MetadataSession implements AutoCloseable {
             OpenSessionReply reply = opener.open();
             session = new OpenSession(reply);
             admission.onAdmitted();
-            serverFull = reply.getDiskFull();
+            news.learn(reply.getDiskFull(), reply.getHasQuotas());
             noteServerTime(reply.getServerTimeMs());
             term.end();
             term.extend(askedNs, reply.getLeaseTermMs());
@@ -492,7 +491,7 @@ public final class MetadataSession implements AutoCloseable {
             }
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
-            serverFull = reply.getDiskFull();
+            news.learn(reply.getDiskFull(), reply.getHasQuotas());
             if (s.learnIncarnation(reply.getServerIncarnation())) {
                 pauses.wakeAll();
             }
@@ -539,6 +538,7 @@ public final class MetadataSession implements AutoCloseable {
     private void onRequest(RpcRequest request) {
         switch (request.method()) {
             case RECALL -> onRecall(request);
+            case QUOTA_NOTICE -> blocking.execute(() -> news.onQuotaNotice(request));
             case DIAGNOSE -> blocking.execute(() -> request.reply(listener.diagnose()));
             case LOCK_NOTICE -> {
                 LockNoticeRequest notice = request.decode(LockNoticeRequest.parser());

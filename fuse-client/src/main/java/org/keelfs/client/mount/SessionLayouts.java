@@ -38,12 +38,16 @@ final class SessionLayouts implements LayoutSource {
 
     /**
      * First waits until the server knows the truncations of the files. Otherwise it would answer
-     * with an old layout. Only a search needs the file itself at the server.
+     * with an old layout. Only a search, and a new chunk under quotas, need the file itself at the
+     * server.
      */
     private LayoutRequest whenKnown(long sessionId, List<LayoutWant> wants) {
         names.awaitTruncations(wants.stream().map(want -> new InodeId(want.getInode())).toList());
         wants.stream()
-                .filter(want -> want.getFind() != 0)
+                .filter(
+                        want ->
+                                want.getFind() != 0
+                                        || (want.getWrite() && session.news().hasQuotas()))
                 .forEach(want -> names.awaitDecided(new InodeId(want.getInode())));
         return LayoutRequest.newBuilder().setSession(sessionId).addAllWants(wants).build();
     }

@@ -537,7 +537,7 @@ public final class NamespaceWriter {
                         || command instanceof LinkCommand
                         || command instanceof SetXattrCommand
                         || command instanceof CloneCommand;
-        if (grows && session.isServerFull()) {
+        if (grows && session.news().isDiskFull()) {
             throw new FsException(Errno.ENOSPC, "the disk of the metadata server is full");
         }
         return new IssuedCommand(caller, clock.wallNs(), command);

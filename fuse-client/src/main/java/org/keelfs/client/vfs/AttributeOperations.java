@@ -20,6 +20,8 @@ import org.keelfs.client.kernel.TruncateBarrier;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
@@ -46,6 +48,7 @@ final class AttributeOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final Clock clock;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
@@ -58,6 +61,7 @@ final class AttributeOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.clock = clock;
         this.reader = parts.reader();
         this.writeBacks = writeBacks;
@@ -77,7 +81,11 @@ final class AttributeOperations {
         }
         Long size = change.size();
         if (size == null) {
-            return setOrRemoved(call, inode, change);
+            try (Reservation room = quotas.chown(call, inode, change.uid(), change.gid())) {
+                Attributes changed = setOrRemoved(call, inode, change);
+                room.use();
+                return changed;
+            }
         }
         if (size < 0 || size > FileSize.MAX_BYTES) {
             throw new FsException(size < 0 ? Errno.EINVAL : Errno.EFBIG);
@@ -110,7 +118,8 @@ final class AttributeOperations {
     /** The caller uses the WRITE lease. */
     private Attributes setSize(Call call, InodeId inode, long size, AttributeChange change) {
         Attributes known = reader.underLease(call, inode);
-        try (FileState state = states.locked(call, inode)) {
+        try (Reservation room = quotas.grow(call, inode, size);
+                FileState state = states.locked(call, inode)) {
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
@@ -121,6 +130,7 @@ final class AttributeOperations {
                 resized = apply(call, state, change);
             }
             file.wasTruncated = true;
+            room.use();
             return resized;
         }
     }

@@ -17,6 +17,8 @@ import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
@@ -51,6 +53,7 @@ final class CopyOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final InodeReader reader;
     private final FileOperations files;
     private final WriteBacks writeBacks;
@@ -70,6 +73,7 @@ final class CopyOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.reader = parts.reader();
         this.files = files;
         this.writeBacks = writeBacks;
@@ -111,10 +115,13 @@ final class CopyOperations {
                 var range =
                         new Range(source, from, target, Handles.NONE, from, size - from)
                                 .first((long) part.count * chunkBytes);
-                cloneFrozen(
-                        call,
-                        new WholeChunks(range, part.first, part.first, part.count),
-                        part.sectors);
+                try (Reservation room = quotas.grow(call, target, from + range.length)) {
+                    cloneFrozen(
+                            call,
+                            new WholeChunks(range, part.first, part.first, part.count),
+                            part.sectors);
+                    room.use();
+                }
             }
         }
     }
@@ -179,17 +186,24 @@ final class CopyOperations {
                 break;
             }
             buffer.flip();
-            long _ =
-                    files.write(
-                            call,
-                            range.target,
-                            range.targetHandle,
-                            range.to + copied,
-                            buffer,
-                            0,
-                            call.mustKillSuidGid(),
-                            false);
-            copied += count;
+            try {
+                long _ =
+                        files.write(
+                                call,
+                                range.target,
+                                range.targetHandle,
+                                range.to + copied,
+                                buffer,
+                                0,
+                                call.mustKillSuidGid(),
+                                false);
+            } catch (FsException e) {
+                if (e.errno() != Errno.EDQUOT || copied == 0) {
+                    throw e;
+                }
+                break;
+            }
+            copied += buffer.limit();
         }
         return copied;
     }
@@ -222,9 +236,13 @@ final class CopyOperations {
                         || data.isInDoubt(range.target)) {
                     return 0;
                 }
-                long cloned = clone(call, chunks, sourceFirst);
-                if (cloned > 0) {
-                    return cloned;
+                try (Reservation room =
+                        quotas.grow(call, range.target, range.to + chunks.range.length)) {
+                    long cloned = clone(call, chunks, sourceFirst);
+                    if (cloned > 0) {
+                        room.use();
+                        return cloned;
+                    }
                 }
             }
             return 0;

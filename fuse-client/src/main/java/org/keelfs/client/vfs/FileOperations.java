@@ -23,6 +23,8 @@ import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -36,6 +38,7 @@ final class FileOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final Clock clock;
     private final Handles handles;
     private final KernelCache kernel;
@@ -56,6 +59,7 @@ final class FileOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.clock = clock;
         this.handles = handles;
         this.kernel = kernel;
@@ -159,7 +163,10 @@ final class FileOperations {
             boolean killSuidGid,
             boolean fromPageCache) {}
 
-    /** Returns the offset of the written bytes. */
+    /**
+     * Returns the offset of the written bytes. At the end of a quota the limit of the buffer is
+     * lowered to what was written.
+     */
     long write(
             Call call,
             InodeId inode,
@@ -187,12 +194,19 @@ final class FileOperations {
             boolean anyway = System.nanoTime() - beganNs > KernelPages.ROUNDS_NS;
             // Writes are served during a recall too. A buffered write keeps a partly filled page
             // locked until its answer, and the invalidation of the recall waits for this page.
-            try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, true)) {
+            try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, true);
+                    Reservation room =
+                            fromPageCache
+                                    ? Reservation.none()
+                                    : quotas.write(call, inode, offset, append, source)) {
                 at =
                         pastPages == null
                                 ? writeUnderLease(call, inode, handle, write)
                                 : writePastPages(
                                         call, pastPages, handle, write, anyway ? -1 : fills);
+                if (at != AGAIN) {
+                    room.use();
+                }
             }
         } while (at == AGAIN);
         if (sync) {

@@ -26,6 +26,8 @@ import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -53,6 +55,7 @@ final class NamespaceOperations {
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final NamespaceClient namespace;
     private final KernelNames kernelNames;
     private final MovedFiles moved;
@@ -73,6 +76,7 @@ final class NamespaceOperations {
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.namespace = namespace;
         this.kernelNames = kernelNames;
         this.moved = moved;
@@ -217,7 +221,11 @@ final class NamespaceOperations {
 
     Entry make(Call call, InodeId parent, Name name, int mode, int rdev, byte @Nullable [] target) {
         try (var use = new AwaitedUse()) {
-            Attributes made = create(call, parent, name, mode, rdev, target, use);
+            Attributes made =
+                    quotas.create(
+                            call,
+                            parent,
+                            () -> create(call, parent, name, mode, rdev, target, use));
             return entry(parent, name, reader.overlay(made));
         }
     }
@@ -303,7 +311,9 @@ final class NamespaceOperations {
     Created createOpen(Call call, InodeId parent, Name name, int mode, int flags) {
         int fileMode = FileType.REGULAR.modeBits() | (mode & 0xFFF);
         try (var use = new AwaitedUse()) {
-            Attributes attributes = create(call, parent, name, fileMode, 0, null, use);
+            Attributes attributes =
+                    quotas.create(
+                            call, parent, () -> create(call, parent, name, fileMode, 0, null, use));
             return new Created(
                     entry(parent, name, attributes), openNew(call, attributes.inode(), flags, use));
         } catch (FsException e) {
@@ -378,7 +388,8 @@ final class NamespaceOperations {
                         true,
                         true,
                         0);
-        try (var use = new AwaitedUse()) {
+        try (Reservation room = quotas.newInode(call, parent);
+                var use = new AwaitedUse()) {
             Attributes attributes =
                     writer.submit(
                                     List.of(writer.issue(call.caller(), create)),
@@ -388,6 +399,7 @@ final class NamespaceOperations {
                             .getFirst()
                             .orThrow()
                             .inodeOrThrow();
+            room.use();
             try (FileState state = states.locked(attributes.inode())) {
                 state.handles.pinned(true);
                 return new Created(
@@ -397,6 +409,14 @@ final class NamespaceOperations {
     }
 
     Entry link(Call call, InodeId inode, InodeId parent, Name name) {
+        try (Reservation room = quotas.link(call, inode, parent)) {
+            Entry linked = addName(call, inode, parent, name);
+            room.use();
+            return linked;
+        }
+    }
+
+    private Entry addName(Call call, InodeId inode, InodeId parent, Name name) {
         checkLength(name);
         IssuedCommand command = writer.issue(call.caller(), new LinkCommand(inode, parent, name));
         delegation.beforeChange(call, parent, parent);

@@ -16,6 +16,8 @@ import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
@@ -34,6 +36,7 @@ final class SpaceOperations {
 
     private final FileData data;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final Clock clock;
     private final NamespaceClient namespace;
     private final KernelCache kernel;
@@ -52,6 +55,7 @@ final class SpaceOperations {
             WriteBacks writeBacks) {
         this.data = parts.data();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.clock = clock;
         this.namespace = namespace;
         this.kernel = kernel;
@@ -82,12 +86,14 @@ final class SpaceOperations {
         boolean zeroes = (mode & (OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_ZERO_RANGE)) != 0;
         try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, false)) {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
-            try (FileState state = states.locked(call, inode)) {
+            try (Reservation room = quotas.grow(call, inode, keepSize ? 0 : offset + length);
+                    FileState state = states.locked(call, inode)) {
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 fallocateLocked(inode, file, zeroes, keepSize, offset, end);
                 files.checkStillOwned(state, file);
                 file.onWrite(keepSize ? 0 : end, clock.wallNs(), call.mustKillSuidGid());
+                room.use();
             }
         }
         writeBacks.note(inode);

@@ -22,6 +22,8 @@ import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.Reservation;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -41,6 +43,7 @@ final class UnlinkRenameOperations {
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
+    private final MountQuotas quotas;
     private final NamespaceOperations names;
     private final Pins pins;
     private final WriteBacks writeBacks;
@@ -62,6 +65,7 @@ final class UnlinkRenameOperations {
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
+        this.quotas = parts.quotas();
         this.names = names;
         this.pins = parts.pins();
         this.writeBacks = writeBacks;
@@ -253,7 +257,19 @@ final class UnlinkRenameOperations {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
-        storeAndRename(call, command, source, victim);
+        boolean exchanges = victim != null && (flags & RenameCommand.EXCHANGE) != 0;
+        try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);
+                Reservation back =
+                        exchanges
+                                ? quotas.move(call, victim, newParent, oldParent, source)
+                                : Reservation.none();
+                Reservation whiteout =
+                        (flags & RenameCommand.WHITEOUT) != 0
+                                ? quotas.newInode(call, oldParent)
+                                : Reservation.none()) {
+            storeAndRename(call, command, source, victim);
+            List.of(there, back, whiteout).forEach(Reservation::use);
+        }
         names.onRenamed(source.inode(), newParent, newName);
         if (victim != null && (flags & RenameCommand.EXCHANGE) != 0) {
             names.onRenamed(victim.inode(), oldParent, oldName);

@@ -44,10 +44,13 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
+import org.keelfs.client.quota.UnsentUsage;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.RenameCommand;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -81,6 +84,7 @@ public final class Vfs implements FileSystem {
     private final CopyOperations copies;
     private final NamespaceOperations names;
     private final UnlinkGrace kept;
+    private final MountQuotas quotas;
     private final DirectoryDelegation delegation;
     private final UnlinkRenameOperations removals;
     private final DirectoryOperations directories;
@@ -133,15 +137,18 @@ public final class Vfs implements FileSystem {
         int chunkBytes = session.volume().getChunkBytes();
         this.reader = new InodeReader(leases, writer, cache, data, states, meta, kernelNames);
         var pins = new Pins(leases, writer, cache, data, states);
-        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins);
         this.sizes = new WriteBacks(writer, data, states, pins);
+        this.kept = new UnlinkGrace(states, pins);
+        this.quotas =
+                new MountQuotas(
+                        session, reader, new UnsentUsage(writer, data, states, sizes, kept));
+        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas);
         this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
         this.attributes = new AttributeOperations(parts, clock, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
         this.directories =
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader);
-        this.kept = new UnlinkGrace(states, pins);
         this.handlePrefetcher = new HandlePrefetcher(leases, handles, reader);
         this.ahead =
                 new DirectoryPrefetcher(
@@ -362,6 +369,10 @@ public final class Vfs implements FileSystem {
 
     @Override
     public byte[] getXattr(Call call, InodeId inode, Name name) {
+        if (name.equals(MountQuotas.USAGE)) {
+            permissions.require(call, inode, Modes.READ);
+            return quotas.usage(call, in(inode));
+        }
         return xattrs.get(call, in(inode), name);
     }
 
@@ -383,7 +394,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public FileSystemStatistics statfs(Call call, InodeId inode) {
-        return space.statfs(call);
+        return quotas.limit(call, in(inode), space.statfs(call));
     }
 
     // ---- files ----
@@ -446,10 +457,11 @@ public final class Vfs implements FileSystem {
         if (!append && room > 0 && room < source.remaining()) {
             source.limit(source.position() + (int) room);
         }
-        int count = source.remaining();
+        int start = source.position();
         long at =
                 files.write(
                         call, in(inode), handle, offset, source, flags, killSuidGid, fromPageCache);
+        int count = source.limit() - start;
         sizes.note(inode);
         if (at != offset && count > 0) {
             onMovedAppend(call, inode, handle);

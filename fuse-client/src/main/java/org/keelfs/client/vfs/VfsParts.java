@@ -7,6 +7,7 @@ import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.quota.MountQuotas;
 
 /** The parts of a mount that most system calls need. Each is thread-safe. */
 record VfsParts(
@@ -16,4 +17,5 @@ record VfsParts(
         FileData data,
         FileStates states,
         InodeReader reader,
-        Pins pins) {}
+        Pins pins,
+        MountQuotas quotas) {}

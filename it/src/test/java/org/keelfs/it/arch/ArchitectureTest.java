@@ -259,6 +259,7 @@ final class ArchitectureTest {
             clientPackageUses(
                     "vfs",
                     "api",
+                    "quota",
                     "directory",
                     "inode",
                     "kernel",
@@ -332,6 +333,11 @@ final class ArchitectureTest {
         @Test
         void encryptedNamesNeedOnlyTheApi() {
             clientPackageUses("names", "api");
+        }
+
+        @Test
+        void quotasStandBetweenTheCallsAndTheInodes() {
+            clientPackageUses("quota", "api", "inode", "cache", "data", "meta", "namespace");
         }
 
         @Test

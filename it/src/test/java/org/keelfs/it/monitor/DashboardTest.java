@@ -328,6 +328,26 @@ final class DashboardTest {
     }
 
     @Test
+    void thePageUsageShowsQuotasAndTheLargestDirectoriesAndUsers() {
+        cluster.shell(
+                        "cd '%s'; mkdir '<b>big'; truncate -s 50G '<b>big/f'; chown 4321 '<b>big/f'; sync '<b>big/f'"
+                                .formatted(cluster.mount()),
+                        SHELL)
+                .orThrow();
+        cluster.admin("quota", "set", "--user", "4321", "--size", "100G").orThrow();
+        browser.element("nav a[href='usage.html']").click();
+        try {
+            browser.await("#quotas", "50.0 GiB of 100.0 GiB");
+            browser.await("#directories", "/<b>big");
+            browser.await("#users", "4321");
+        } finally {
+            cluster.admin("quota", "remove", "--user", "4321").orThrow();
+            browser.open(link());
+            browser.await("#nodes", "node" + NODES);
+        }
+    }
+
+    @Test
     void usersGroupsAndRolesAreManagedWithoutAPassword() {
         browser.element("nav a[href='people.html']").click();
         try {

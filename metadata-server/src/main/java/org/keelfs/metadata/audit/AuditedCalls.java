@@ -56,6 +56,8 @@ public final class AuditedCalls {
                     RpcMethod.RETURN_LEASES,
                     RpcMethod.SEALED,
                     RpcMethod.STATFS,
+                    RpcMethod.ROOM,
+                    RpcMethod.LIST_QUOTAS,
                     RpcMethod.LOCK,
                     RpcMethod.EXPLAIN,
                     RpcMethod.STATUS,

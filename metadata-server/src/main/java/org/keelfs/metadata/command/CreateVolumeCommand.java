@@ -5,8 +5,11 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.QuotaAccount;
+import org.keelfs.namespace.QuotaRow;
 import org.keelfs.namespace.RootDirectory;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.Usage;
 import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.MessageLimits;
@@ -80,6 +83,11 @@ public record CreateVolumeCommand(
         var root = RootDirectory.create(tables, id, uid, gid, ROOT_MODE, timeNs);
         VolumeRow row = new VolumeRow(id, name, chunkBytes, replicas, keyring, root.id(), owner);
         tables.putVolume(row);
+        QuotaRow usual = tables.usage().quota(QuotaAccount.NEW_PRIVATE_VOLUMES);
+        if (row.isPrivate() && usual != null) {
+            tables.usage()
+                    .putQuota(new QuotaRow(QuotaAccount.ofVolume(id), usual.limit(), Usage.ZERO));
+        }
         return row;
     }
 }

@@ -22,6 +22,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.UsageRecount;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -90,8 +91,14 @@ final class CheckRun implements Runnable {
                             long rows =
                                     tables.counter(Counter.LIVE_INODES)
                                             + tables.counter(Counter.LIVE_CHUNKS);
-                            report.begin("metadata", 2 * rows);
+                            report.begin(
+                                    "metadata", 2 * rows + tables.counter(Counter.LIVE_INODES));
                             new TableCheck(tables, parts.clock(), report, found::add).run();
+                            new UsageRecount(
+                                            tables,
+                                            report::onRows,
+                                            wrong -> found.add(Finding.of(wrong)))
+                                    .run();
                             return found;
                         });
     }

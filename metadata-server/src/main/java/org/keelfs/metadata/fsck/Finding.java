@@ -4,7 +4,9 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.QuotaAccount;
 import org.keelfs.namespace.RowRepair;
+import org.keelfs.namespace.UsageRecount;
 
 /**
  * A mistake that a check has found.
@@ -32,6 +34,26 @@ record Finding(
         this(kind, inode, chunk, detail, repair, false);
     }
 
+    /** A usage sum that differs from its recount. */
+    static Finding of(UsageRecount.Mismatch wrong) {
+        QuotaAccount account = wrong.account();
+        String detail =
+                "%s of volume %d counts %d blocks and %d files, and should count %d and %d"
+                        .formatted(
+                                account.describe(),
+                                account.volume(),
+                                wrong.stored().blocks(),
+                                wrong.stored().files(),
+                                wrong.counted().blocks(),
+                                wrong.counted().files());
+        return new Finding(
+                Kind.USAGE,
+                account.kind() == QuotaAccount.Kind.DIRECTORY ? new InodeId(account.id()) : null,
+                null,
+                detail,
+                new RowRepair.Sum(account, wrong.counted().minus(wrong.stored())));
+    }
+
     /** The kind of mistake. */
     enum Kind {
         /** A name of an inode that does not exist, or is of another type. */
@@ -50,6 +72,8 @@ record Finding(
         /** A chunk with a wrong number of references. */
         REFERENCES,
         COUNTER,
+        /** A wrong sum of bytes or files, which quotas and {@code keelfs du} use. */
+        USAGE,
 
         /** The database is an older copy. */
         RESTORED,

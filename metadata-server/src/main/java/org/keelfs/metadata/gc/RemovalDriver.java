@@ -6,6 +6,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
+import org.keelfs.metadata.command.PassCarriesCommand;
 import org.keelfs.metadata.command.ReleaseSessionCommand;
 import org.keelfs.metadata.command.RemovalCommand;
 import org.keelfs.metadata.log.MetadataCommand;
@@ -96,7 +97,9 @@ public final class RemovalDriver {
     }
 
     private void removeRows() {
-        if (log.read(tables -> tables.removalsAfter(after, 1)).isEmpty()) {
+        if (log.read(tables -> tables.usage().hasCarries())) {
+            step(new PassCarriesCommand(), _ -> {});
+        } else if (log.read(tables -> tables.removalsAfter(after, 1)).isEmpty()) {
             after = START;
             idleTicks = IDLE_TICKS;
         } else {

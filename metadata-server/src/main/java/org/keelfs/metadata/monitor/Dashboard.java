@@ -6,8 +6,10 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -16,6 +18,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
 import org.keelfs.port.OpenPort;
 import org.keelfs.port.WebCall;
+import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
@@ -23,6 +26,8 @@ import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -115,6 +120,7 @@ public final class Dashboard {
                 case "/history" -> history(call);
                 case "/audit" -> new AuditPage(calls, json).answer(call);
                 case "/events" -> events(call);
+                case "/usage" -> usage(call);
                 case "/action" -> action(call);
                 case "/people" -> new PeoplePage(calls).list(call);
                 case "/people-action" ->
@@ -178,6 +184,23 @@ public final class Dashboard {
                 json.writeValueAsBytes(
                         Map.of("samples", monitor.samples(), "space", monitor.spaceHistory()));
         call.answer(200, "application/json", body);
+    }
+
+    private void usage(WebCall call) throws IOException {
+        Function<ListQuotasRequest, ListQuotasReply> server =
+                request -> calls.call(RpcMethod.LIST_QUOTAS, request, ListQuotasReply.class);
+        List<QuotaReport> largest =
+                server
+                        .apply(ListQuotasRequest.newBuilder().setLargest(true).build())
+                        .getQuotasList()
+                        .stream()
+                        .map(QuotaReport::of)
+                        .toList();
+        call.answer(
+                200,
+                "application/json",
+                json.writeValueAsBytes(
+                        Map.of("quotas", QuotaReport.all(server), "largest", largest)));
     }
 
     /** Server-sent events (HTML standard, 9.2): the whole view after each look. */

@@ -14,6 +14,7 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.Concern;
+import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
@@ -112,6 +113,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         events.onStatus(now);
         List<Concern> concerns = new ArrayList<>(new ClusterHealth(now).concerns());
         concerns.addAll(rows.auditAlerts(nowMs));
+        concerns.addAll(QuotaReport.alerts(now));
         List<Alert> due = alerts.onConcerns(concerns, nowMs);
         if (!due.isEmpty()) {
             saveAlerts();

@@ -123,6 +123,7 @@ public final class ClusterStatus {
         }
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
+        reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
         var bytes = new AtomicInteger();
         sessions.all().stream()
                 .map(session -> mount(session, now))

@@ -22,6 +22,7 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.Reach;
 import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.namespace.SessionPermissions.Use;
@@ -38,6 +39,7 @@ public final class SessionGate {
     private final MetadataLog log;
     private final LeaseDriver leases;
     private final AuditSink audit;
+    private final QuotaBound bound = new QuotaBound();
 
     public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit) {
         this.log = log;
@@ -128,6 +130,12 @@ public final class SessionGate {
                                 return commands;
                             });
         }
+        var _ =
+                log.read(
+                        tables -> {
+                            bound.screen(tables, session.volume(), commands);
+                            return commands;
+                        });
     }
 
     /** Tells which leases of a request the session gets back after a restart of the server. */

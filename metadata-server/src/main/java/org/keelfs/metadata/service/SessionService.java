@@ -279,6 +279,7 @@ public final class SessionService {
                         .setKeys(keys)
                         .setLeaseTermMs(terms.leaseTermMs())
                         .setDiskFull(disk.isFull())
+                        .setHasQuotas(hasQuotas(session))
                         .setRenewMs(terms.renewMs())
                         .setServerTimeMs(serverTimeMs())
                         .setVolume(Wire.encode(opened.volume()))
@@ -353,12 +354,17 @@ public final class SessionService {
         layouts.resumeParked();
         var reply =
                 RenewReply.newBuilder()
+                        .setHasQuotas(hasQuotas(session))
                         .setKeys(newestKeys(rpc, session, request.getReport().getKeyGeneration()))
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
                         .setServerIncarnation(incarnation)
                         .build();
         CallAnswers.send(rpc, recorded.thenApply(_ -> reply));
+    }
+
+    private boolean hasQuotas(Session session) {
+        return log.read(tables -> tables.usage().hasQuotas(session.volume()));
     }
 
     private long serverTimeMs() {

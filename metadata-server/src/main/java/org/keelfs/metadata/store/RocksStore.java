@@ -304,7 +304,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
      */
     public <T> T change(Function<Tables, T> change) {
         Overlay overlay = new Overlay(committed);
-        T result = change.apply(new StoredTables(overlay));
+        T result = StoredTables.applyRecord(overlay, change);
         try (WriteBatch batch = new WriteBatch()) {
             overlay.forEach(
                     (Family family, byte[] key, byte @Nullable [] value) ->

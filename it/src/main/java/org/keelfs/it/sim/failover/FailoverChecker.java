@@ -25,6 +25,7 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.UsageRecount;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 
 /**
@@ -193,6 +194,11 @@ final class FailoverChecker {
                 restored || !Restores.isPending(tables),
                 NO_FAILURE,
                 () -> "the servers take their tables for an older copy");
+        new UsageRecount(
+                        tables,
+                        _ -> {},
+                        wrong -> require(false, FailoverPromise.SUMS_ARE_RIGHT, wrong::toString))
+                .run();
         InodeId root = tables.volumes().getFirst().root();
         for (SimFile file : files.values()) {
             var entry = tables.entry(root, Name.of(file.name.getBytes(StandardCharsets.UTF_8)));

@@ -16,6 +16,8 @@ public enum FailoverPromise {
     LIVE_CHUNKS_STAY,
     /** All servers go through the same tables, each of them the state after a whole record. */
     TABLES_ARE_EQUAL,
+    /** The usage sums equal a recount. */
+    SUMS_ARE_RIGHT,
     /** When the faults are over, all programs go on, and the garbage is dropped. */
     PROGRESS,
     /** No class of the product throws, and no server takes a failover for a restore. */

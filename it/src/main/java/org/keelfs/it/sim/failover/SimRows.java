@@ -46,7 +46,7 @@ final class SimRows implements KeySpace, Applier.Target {
     /** Applies a command all or nothing. */
     void apply(MetadataCommand<?> command) {
         var changes = new Overlay(this);
-        var _ = command.apply(new StoredTables(changes));
+        var _ = StoredTables.applyRecord(changes, command::apply);
         changes.forEach(this::change);
     }
 

@@ -53,6 +53,10 @@ public enum FailoverMutant {
             CACHES_ARE_COHERENT, FailoverFault.LATE_MESSAGES, TermMutants.KeepsOldConnection::new),
     SHOWS_HALF_OF_A_RECORD(
             TABLES_ARE_EQUAL, FailoverFault.CUT_SERVER_FROM_PEERS, TermMutants.WritesEachPart::new),
+    COUNTS_A_REPEATED_BATCH_AGAIN(
+            FailoverPromise.SUMS_ARE_RIGHT,
+            FailoverFault.KILL_SERVER,
+            () -> LogMutants.with(LogMutants.CountsRepetition::new)),
     DROPS_ORPHANS_AFTER_RESTORE(
             LIVE_CHUNKS_STAY,
             FailoverFault.KILL_SERVER,

@@ -20,9 +20,12 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.CreateCommand;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.QuotaAccount;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.Usage;
 
 /** Variants that change what the services of a term see of their log. */
 final class LogMutants {
@@ -58,6 +61,35 @@ final class LogMutants {
             boolean skips = afterBatch;
             afterBatch = false;
             return skips ? CompletableFuture.completedFuture(syncedPosition()) : commit;
+        }
+    }
+
+    /** A batch that comes again, as after a failover, adds its new files to the sum once more. */
+    static final class CountsRepetition extends ForwardingLog {
+        CountsRepetition(MetadataLog log) {
+            super(log);
+        }
+
+        @Override
+        public <T> CompletableFuture<Submitted<T>> submit(MetadataCommand<T> command) {
+            if (!(command instanceof SubmitCommand batch)) {
+                return super.submit(command);
+            }
+            return super.submit(
+                    tables -> {
+                        if (tables.session(batch.session()) instanceof SessionRow row
+                                && batch.firstSequence() <= row.answeredSequence()) {
+                            long files =
+                                    batch.commands().stream()
+                                            .filter(each -> each.command() instanceof CreateCommand)
+                                            .count();
+                            tables.usage()
+                                    .correct(
+                                            QuotaAccount.ofVolume(row.volume()),
+                                            new Usage(0, files));
+                        }
+                        return command.apply(tables);
+                    });
         }
     }
 

@@ -1,0 +1,93 @@
+package org.keelfs.report;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.StringJoiner;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
+import org.keelfs.namespace.Usage;
+import org.keelfs.wire.QuotaCodec;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
+import org.keelfs.wire.proto.QuotaProto.NamedQuota;
+
+/**
+ * One quota or usage sum, for {@code keelfs quota list}, the status and the dashboard.
+ *
+ * @param volume empty for the default of new private volumes
+ * @param kind directory, user or group
+ * @param limitBytes null: no limit
+ * @param limitFiles null: no limit
+ */
+public record QuotaReport(
+        String volume,
+        String kind,
+        String name,
+        long usedBytes,
+        @Nullable Long limitBytes,
+        long usedFiles,
+        @Nullable Long limitFiles) {
+    public static QuotaReport of(NamedQuota named) {
+        Usage used = QuotaCodec.decode(named.getQuota().getUsed());
+        Usage limit = QuotaCodec.decode(named.getQuota().getLimit());
+        String kind =
+                switch (named.getQuota().getKind()) {
+                    case OWNING_USER -> "user";
+                    case OWNING_GROUP -> "group";
+                    default -> "directory";
+                };
+        return new QuotaReport(
+                named.getVolume(),
+                kind,
+                named.getName(),
+                used.bytes(),
+                limit.blocks() == Usage.NO_LIMIT ? null : limit.bytes(),
+                used.files(),
+                limit.files() == Usage.NO_LIMIT ? null : limit.files());
+    }
+
+    /** All quotas, fetched page by page. */
+    public static List<QuotaReport> all(Function<ListQuotasRequest, ListQuotasReply> server) {
+        List<QuotaReport> all = new ArrayList<>();
+        ListQuotasReply page;
+        do {
+            page = server.apply(ListQuotasRequest.newBuilder().setSkip(all.size()).build());
+            page.getQuotasList().forEach(each -> all.add(of(each)));
+        } while (page.getQuotasCount() > 0);
+        return all;
+    }
+
+    /**
+     * The alerts about quotas that are nearly used up. They concern users, so the cluster stays
+     * healthy.
+     */
+    public static List<Concern> alerts(StatusReply status) {
+        return status.getFullQuotasList().stream()
+                .map(
+                        each ->
+                                new Concern(
+                                        "quota:%s:%s:%d"
+                                                .formatted(
+                                                        each.getVolume(),
+                                                        each.getQuota().getKind(),
+                                                        each.getQuota().getId()),
+                                        of(each).text(),
+                                        Duration.ZERO))
+                .toList();
+    }
+
+    private String text() {
+        var used = new StringJoiner(" and ");
+        if (limitBytes != null) {
+            used.add(Units.bytes(usedBytes) + " of " + Units.bytes(limitBytes));
+        }
+        if (limitFiles != null) {
+            used.add("%,d of %s".formatted(usedFiles, Plural.of(limitFiles, "file")));
+        }
+        return "the quota of %s %s in volume %s is 90 %% full or more: %s"
+                .formatted(kind, name, volume, used);
+    }
+}

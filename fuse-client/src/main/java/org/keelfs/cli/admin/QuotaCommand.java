@@ -1,0 +1,177 @@
+package org.keelfs.cli.admin;
+
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.report.QuotaReport;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs quota}. */
+@Command(
+        name = "quota",
+        description = "Limits the size and the number of files of a directory, a user or a group.",
+        subcommands = {
+            QuotaCommand.SetOne.class,
+            QuotaCommand.ListAll.class,
+            QuotaCommand.RemoveOne.class
+        })
+public final class QuotaCommand {
+    /** The options that name a quota. */
+    static final class Target {
+        /** PATH_MAX without its NUL, and NAME_MAX: the limits of the request. */
+        private static final int PATH_BYTES_MAX = 4095;
+
+        private static final int NAME_BYTES_MAX = 255;
+
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "DIRECTORY",
+                description = "Path in the volume; / is the whole volume.")
+        String directory = "";
+
+        @Option(names = "--user", paramLabel = "USER", description = "Name or uid of the owner.")
+        String user = "";
+
+        @Option(names = "--group", paramLabel = "GROUP", description = "Name or gid of the group.")
+        String group = "";
+
+        @Option(
+                names = "--new-private-volumes",
+                description = "The quota that each private volume gets on / when it is created.")
+        boolean newPrivateVolumes;
+
+        @Option(
+                names = "--volume",
+                paramLabel = "VOLUME",
+                description = "Name of the volume; default: main.")
+        @Nullable String volume;
+
+        SetQuotaRequest.Builder request() {
+            long named = Stream.of(directory, user, group).filter(name -> !name.isEmpty()).count();
+            if (named != (newPrivateVolumes ? 0 : 1) || (newPrivateVolumes && volume != null)) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "name one of DIRECTORY, --user and --group, or only --new-private-volumes");
+            }
+            var request =
+                    SetQuotaRequest.newBuilder()
+                            .setVolume(
+                                    newPrivateVolumes
+                                            ? ""
+                                            : Objects.requireNonNullElse(volume, "main"))
+                            .setDirectory(directory)
+                            .setUser(user)
+                            .setGroup(group);
+            if (request.getDirectoryBytes().size() > PATH_BYTES_MAX
+                    || Stream.of(
+                                    request.getVolumeBytes(),
+                                    request.getUserBytes(),
+                                    request.getGroupBytes())
+                            .anyMatch(name -> name.size() > NAME_BYTES_MAX)) {
+                throw new CliException(ExitCode.USAGE, "this name is too long");
+            }
+            return request;
+        }
+    }
+
+    @Command(
+            name = "set",
+            description = {
+                "Sets a quota, or replaces both limits of one. Mounts obey it at once.",
+                "A limit may be below what is used already."
+            })
+    static final class SetOne implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+        @Mixin Target target = new Target();
+
+        @Option(
+                names = "--size",
+                paramLabel = "SIZE",
+                converter = UnitOptions.DeviceSize.class,
+                description = "Sum of the sizes of the files, as 500M or 10G.")
+        long size;
+
+        @Option(
+                names = "--files",
+                paramLabel = "N",
+                description = "Number of files, directories and symbolic links.")
+        @Nullable Long files;
+
+        @Override
+        public Integer call() throws Exception {
+            if (files == null ? size == 0 : files < 1) {
+                throw new CliException(
+                        ExitCode.USAGE, "a quota needs --size, or --files of 1 or more");
+            }
+            SetQuotaRequest request =
+                    target.request().setSize(size).setFiles(files == null ? 0 : files).build();
+            try (var server = admin.connect()) {
+                server.setQuota(request);
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "remove", description = "Removes a quota.")
+    static final class RemoveOne implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+        @Mixin Target target = new Target();
+
+        @Override
+        public Integer call() throws Exception {
+            SetQuotaRequest request = target.request().setRemove(true).build();
+            try (var server = admin.connect()) {
+                server.setQuota(request);
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(name = "list", description = "Lists the quotas of all volumes, and their usage.")
+    static final class ListAll implements Callable<Integer> {
+        @Mixin AdminOptions admin = new AdminOptions();
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            List<QuotaReport> all;
+            try (var server = admin.connect()) {
+                all = server.quotas();
+            }
+            if (json) {
+                JsonOutput.print(all);
+                return ExitCode.OK;
+            }
+            var table =
+                    new Table()
+                            .left("VOLUME", "KIND", "NAME")
+                            .right("USED", "SIZE", "FILES", "MAX FILES");
+            for (QuotaReport each : all) {
+                Long bytes = each.limitBytes();
+                table.add(
+                        each.volume().isEmpty() ? "(new private)" : each.volume(),
+                        each.kind(),
+                        each.name(),
+                        Units.bytes(each.usedBytes()),
+                        bytes == null ? "-" : Units.bytes(bytes),
+                        each.usedFiles(),
+                        Objects.toString(each.limitFiles(), "-"));
+            }
+            table.print();
+            return ExitCode.OK;
+        }
+    }
+}

@@ -1,0 +1,282 @@
+package org.keelfs.client.quota;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystemStatistics;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.quota.QuotaLedger.Room;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.Modes;
+import org.keelfs.namespace.QuotaAccount;
+import org.keelfs.namespace.Usage;
+import org.keelfs.wire.QuotaCodec;
+import org.keelfs.wire.proto.QuotaProto.QuotaValue;
+import org.keelfs.wire.proto.QuotaProto.RoomReply;
+
+/**
+ * Refuses the calls of a mount that would exceed a quota, and answers df(1) and {@code keelfs du}
+ * (DESIGN, "Quotas"). Each call reserves its room before it changes anything. Thread-safe. A caller
+ * may use leases, but has locked no file's state.
+ */
+public final class MountQuotas {
+    /**
+     * Extended attribute of each directory: the bytes and the number of files below it, as "BYTES
+     * FILES".
+     */
+    public static final Name USAGE = Name.of("system.keelfs.usage");
+
+    private static final Usage ONE_FILE = new Usage(0, 1);
+
+    private final MetadataSession session;
+    private final InodeReader reader;
+    private final QuotaRooms rooms;
+
+    public MountQuotas(MetadataSession session, InodeReader reader, UnsentUsage unsent) {
+        this.session = session;
+        this.reader = reader;
+        this.rooms = new QuotaRooms(session, unsent);
+        session.news().onQuotaChange(rooms::onQuotaChange);
+    }
+
+    private boolean areAbsent() {
+        return !session.news().hasQuotas();
+    }
+
+    private List<QuotaAccount> owners(int uid, int gid) {
+        int volume = session.volume().getId();
+        return List.of(QuotaAccount.ofUser(volume, uid), QuotaAccount.ofGroup(volume, gid));
+    }
+
+    // ---- growth ----
+
+    /** Room for a new size of a file. The caller uses its WRITE lease. */
+    public Reservation grow(Call call, InodeId inode, long size) {
+        return areAbsent() ? Reservation.none() : grow(call, reader.underLease(call, inode), size);
+    }
+
+    private Reservation grow(Call call, Attributes file, long size) {
+        long blocks = Usage.blocksOf(size) - Usage.blocksOf(file.size());
+        return blocks <= 0 || !file.isRegular()
+                ? Reservation.none()
+                : rooms.reserve(call, searchOf(call, file), new Usage(blocks, 0));
+    }
+
+    private QuotaRooms.Search searchOf(Call call, Attributes file) {
+        return anew -> rooms.find(call, file.inode(), owners(file.uid(), file.gid()), anew).all();
+    }
+
+    /**
+     * The same for a write. Lowers the limit of the buffer if only its first part has room, as
+     * write(2) allows.
+     */
+    public Reservation write(
+            Call call, InodeId inode, long offset, boolean append, ByteBuffer source) {
+        if (areAbsent()) {
+            return Reservation.none();
+        }
+        Attributes file = reader.underLease(call, inode);
+        long at = append ? file.size() : offset;
+        if (!source.hasRemaining() || at > FileSize.MAX_BYTES - source.remaining()) {
+            return Reservation.none();
+        }
+        try {
+            return grow(call, file, at + source.remaining());
+        } catch (FsException e) {
+            if (e.errno() != Errno.EDQUOT) {
+                throw e;
+            }
+            long end =
+                    new Usage(
+                                    Usage.blocksOf(file.size())
+                                            + rooms.ledger.blocksLeft(
+                                                    searchOf(call, file).rooms(false)),
+                                    0)
+                            .bytes();
+            if (end <= at) {
+                throw e;
+            }
+            source.limit(source.position() + (int) Math.min(source.remaining(), end - at));
+            return grow(call, file, at + source.remaining());
+        }
+    }
+
+    /** Runs a call that creates an inode in this directory, if there is room. */
+    public Attributes create(Call call, InodeId parent, Supplier<Attributes> creation) {
+        try (Reservation room = newInode(call, parent)) {
+            Attributes made = creation.get();
+            room.use();
+            if (!areAbsent() && made.linkCount() > 0) {
+                rooms.ledger.onMade(parent, made);
+            }
+            return made;
+        }
+    }
+
+    /** Room for one more inode in this directory. */
+    public Reservation newInode(Call call, InodeId parent) {
+        return areAbsent()
+                ? Reservation.none()
+                : rooms.reserve(call, anew -> ofNew(call, parent, anew), ONE_FILE);
+    }
+
+    private List<Room> ofNew(Call call, InodeId parent, boolean anew) {
+        Caller caller = call.caller();
+        QuotaLedger.Found found =
+                rooms.find(call, parent, owners(caller.uid(), caller.gid()), anew);
+        Integer gid = found.scope().inheritedGid();
+        if (reader.cached(parent) instanceof CachedInode known) {
+            gid = (known.attributes().mode() & Modes.SETGID) == 0 ? null : known.attributes().gid();
+        }
+        return (gid == null || gid == caller.gid()
+                        ? found
+                        : rooms.find(call, parent, owners(caller.uid(), gid), anew))
+                .all();
+    }
+
+    // ---- moves between quotas ----
+
+    /** Room for an inode with its new owner and group. Null leaves an id as it is. */
+    public Reservation chown(
+            Call call, InodeId inode, @Nullable Integer uid, @Nullable Integer gid) {
+        if (areAbsent() || (uid == null && gid == null)) {
+            return Reservation.none();
+        }
+        Attributes now = reader.attributes(call, inode);
+        var gained =
+                new ArrayList<>(
+                        owners(uid == null ? now.uid() : uid, gid == null ? now.gid() : gid));
+        gained.removeAll(owners(now.uid(), now.gid()));
+        return gained.isEmpty()
+                ? Reservation.none()
+                : rooms.reserve(
+                        call,
+                        anew -> rooms.find(call, inode, gained, anew).ofOwners(),
+                        Usage.of(now));
+    }
+
+    /**
+     * Room for a file under a further name. The file counts there as soon as its other names are
+     * gone.
+     */
+    public Reservation link(Call call, InodeId inode, InodeId parent) {
+        return areAbsent()
+                ? Reservation.none()
+                : move(call, reader.attributes(call, inode), inode, parent, null);
+    }
+
+    /**
+     * Room for an inode, with all below it, in another directory.
+     *
+     * @param from its directory, or the file itself
+     * @param replaced loses its name in {@code to}, or null
+     */
+    public Reservation move(
+            Call call, Attributes moved, InodeId from, InodeId to, @Nullable Attributes replaced) {
+        if (areAbsent()
+                || from.equals(to)
+                || above(call, from, false).equals(above(call, to, false))) {
+            return Reservation.none();
+        }
+        QuotaRooms.Search gained =
+                anew -> {
+                    var all = new ArrayList<>(above(call, to, anew));
+                    all.removeAll(above(call, from, anew));
+                    return all;
+                };
+        Usage amount = Usage.ZERO;
+        if (!gained.rooms(false).isEmpty()) {
+            boolean frees =
+                    replaced != null && (replaced.isDirectory() || replaced.linkCount() == 1);
+            amount =
+                    withTree(call, moved)
+                            .minus(frees ? withTree(call, replaced) : Usage.ZERO)
+                            .max(Usage.ZERO);
+        }
+        Reservation room = rooms.reserve(call, gained, amount);
+        return new Reservation(
+                used -> {
+                    if (used) {
+                        rooms.onMoved(moved);
+                    }
+                    room.end(used);
+                });
+    }
+
+    private List<Room> above(Call call, InodeId inode, boolean anew) {
+        return rooms.find(call, inode, List.of(), anew).scope().rooms();
+    }
+
+    private Usage withTree(Call call, Attributes inode) {
+        return Usage.of(inode).plus(inode.isDirectory() ? below(call, inode.inode()) : Usage.ZERO);
+    }
+
+    // ---- questions ----
+
+    /**
+     * The usage below a directory, with all changes of this mount. EACCES without the right to read
+     * the directory.
+     */
+    private Usage below(Call call, InodeId directory) {
+        call.beforeWait();
+        rooms.send(true, false);
+        RoomReply reply = rooms.ask(directory, List.of());
+        if (reply.getErrno() != 0) {
+            throw new FsException(Errno.of(reply.getErrno()));
+        }
+        FsException.require(reply.hasBelow(), Errno.EACCES, "no right to read the directory");
+        return QuotaCodec.decode(reply.getBelow());
+    }
+
+    /** The value of {@link #USAGE}. A file has its own usage. */
+    public byte[] usage(Call call, InodeId inode) {
+        Attributes now = reader.attributes(call, inode);
+        Usage usage = now.isDirectory() ? below(call, inode) : Usage.of(now);
+        return (usage.bytes() + " " + usage.files()).getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /** The answer to statfs(2) inside the tightest quota above an inode. */
+    public FileSystemStatistics limit(Call call, InodeId inode, FileSystemStatistics whole) {
+        if (areAbsent()) {
+            return whole;
+        }
+        call.beforeWait();
+        rooms.send(false, false);
+        var size = new Usage(whole.blocks(), whole.inodes());
+        var left = new Usage(whole.blocksFree(), whole.inodesFree());
+        var tightest = Usage.UNLIMITED;
+        for (QuotaValue quota : rooms.ask(inode, List.of()).getQuotasList()) {
+            Usage limit = QuotaCodec.decode(quota.getLimit());
+            Usage free = limit.minus(QuotaCodec.decode(quota.getUsed())).max(Usage.ZERO);
+            boolean byBlocks =
+                    limit.blocks() != Usage.NO_LIMIT && free.blocks() < tightest.blocks();
+            boolean byFiles = limit.files() != Usage.NO_LIMIT && free.files() < tightest.files();
+            size =
+                    new Usage(
+                            byBlocks ? limit.blocks() : size.blocks(),
+                            byFiles ? limit.files() : size.files());
+            tightest =
+                    new Usage(
+                            byBlocks ? free.blocks() : tightest.blocks(),
+                            byFiles ? free.files() : tightest.files());
+        }
+        return new FileSystemStatistics(
+                size.blocks(),
+                Math.min(left.blocks(), tightest.blocks()),
+                size.files(),
+                Math.min(left.files(), tightest.files()),
+                whole.nameBytesMax());
+    }
+}

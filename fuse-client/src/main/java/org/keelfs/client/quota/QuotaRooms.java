@@ -1,0 +1,169 @@
+package org.keelfs.client.quota;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.quota.QuotaLedger.Found;
+import org.keelfs.client.quota.QuotaLedger.Room;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.namespace.QuotaAccount;
+import org.keelfs.namespace.Usage;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.QuotaProto.RoomReply;
+import org.keelfs.wire.proto.QuotaProto.RoomRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the {@link QuotaLedger} current, and reserves room in it. Thread-safe. A caller may use
+ * leases, but has locked no file's state.
+ */
+final class QuotaRooms {
+    private static final Logger LOG = LoggerFactory.getLogger(QuotaRooms.class);
+
+    /**
+     * Times that a call sends and asks while other programs of this mount go on adding. Then the
+     * ledger decides as it is.
+     */
+    private static final int ROUNDS_MAX = 8;
+
+    final QuotaLedger ledger = new QuotaLedger();
+    private final MetadataSession session;
+    private final UnsentUsage unsent;
+    private final AtomicBoolean sendingAhead = new AtomicBoolean();
+
+    /** The inode that this mount has last moved to other quotas, or null. */
+    private volatile @Nullable InodeId lastMoved;
+
+    /** Finds the quotas of a call. */
+    interface Search {
+        /**
+         * @param anew whether to ask the server even if an answer is known; the thread may wait
+         *     then
+         */
+        List<Room> rooms(boolean anew);
+    }
+
+    QuotaRooms(MetadataSession session, UnsentUsage unsent) {
+        this.session = session;
+        this.unsent = unsent;
+    }
+
+    Found find(Call call, InodeId inode, List<QuotaAccount> owners, boolean anew) {
+        if (!anew) {
+            Found known = ledger.find(inode, owners, System.nanoTime());
+            if (known != null) {
+                return known;
+            }
+            call.beforeWait();
+        }
+        // After an error no quota applies: the call itself meets the error too.
+        QuotaLedger.Question question = ledger.ask(inode, owners, System.nanoTime());
+        return ledger.onAnswer(question, session.volume().getId(), ask(inode, owners));
+    }
+
+    RoomReply ask(InodeId inode, List<QuotaAccount> owners) {
+        if (lastMoved instanceof InodeId moved) {
+            unsent.writer().awaitDecided(moved);
+        }
+        var request = RoomRequest.newBuilder().setInode(inode.value());
+        for (QuotaAccount owner : owners) {
+            var _ =
+                    owner.kind() == QuotaAccount.Kind.USER
+                            ? request.setUid((int) owner.id())
+                            : request.setGid((int) owner.id());
+        }
+        long notices = session.news().quotaNotices();
+        RoomReply reply = call(request);
+        if (reply.getErrno() != 0) {
+            // The inode or its owner may still be in the queue of commands.
+            unsent.writer().drain();
+            reply = call(request);
+        }
+        if (reply.getErrno() == 0 && !reply.getHasQuotas()) {
+            session.news().onNoQuotas(notices);
+        }
+        return reply;
+    }
+
+    private RoomReply call(RoomRequest.Builder request) {
+        return session.call(
+                RpcMethod.ROOM, id -> request.setSession(id).build(), RoomReply.parser());
+    }
+
+    /** Reserves the amount, or throws EDQUOT. */
+    Reservation reserve(Call call, Search search, Usage amount) {
+        boolean hasFreed = false;
+        for (int round = 0; ; round++) {
+            List<Room> rooms = search.rooms(round > 0);
+            if (rooms.isEmpty()) {
+                return Reservation.none();
+            }
+            if (ledger.tryReserve(rooms, amount, round < ROUNDS_MAX)) {
+                return new Reservation(used -> onEnded(search, rooms, amount, used));
+            }
+            call.beforeWait();
+            Room lacking = ledger.lacking(rooms, amount);
+            if (lacking != null
+                    && hasFreed
+                    && (round >= ROUNDS_MAX || ledger.surelyLacks(lacking, amount))) {
+                throw new FsException(
+                        Errno.EDQUOT,
+                        "the quota of " + lacking.account.describe() + " is exceeded");
+            }
+            hasFreed = lacking != null;
+            send(amount.blocks() > 0 && ledger.hasUnsentBlocks(rooms), hasFreed);
+        }
+    }
+
+    /** Sends in the background before the allowance is used up, so that programs seldom wait. */
+    private void onEnded(Search search, List<Room> rooms, Usage amount, boolean used) {
+        if (ledger.onEnded(rooms, amount, used)
+                && !session.isClosed()
+                && sendingAhead.compareAndSet(false, true)) {
+            session.execute(
+                    () -> {
+                        try {
+                            send(amount.blocks() > 0, false);
+                            var _ = search.rooms(true);
+                        } catch (FsException e) {
+                            LOG.debug("The usage is sent later: {}", e.getMessage());
+                        } finally {
+                            sendingAhead.set(false);
+                        }
+                    });
+        }
+    }
+
+    /** {@link UnsentUsage#send}. */
+    void send(boolean withSizes, boolean withRemoved) {
+        Map<Room, Usage> sending = ledger.beforeSending(withSizes);
+        unsent.send(withSizes, withRemoved);
+        ledger.onSent(sending);
+    }
+
+    /** This mount has moved an inode to other quotas. The command may still be in the queue. */
+    void onMoved(Attributes moved) {
+        lastMoved = moved.inode();
+        ledger.onMoved(moved);
+    }
+
+    /**
+     * A quota has changed. The ledger has nothing of what this mount added before, so the server
+     * must count that.
+     */
+    void onQuotaChange() {
+        ledger.forgetAnswers();
+        try {
+            send(true, false);
+        } finally {
+            ledger.forgetAnswers();
+        }
+    }
+}

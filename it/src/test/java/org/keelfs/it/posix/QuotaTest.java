@@ -1,0 +1,152 @@
+package org.keelfs.it.posix;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+
+/** Quotas as programs and administrators see them, on three mounts. */
+final class QuotaTest {
+    private static final Duration SHELL = Duration.ofSeconds(200);
+
+    /**
+     * Functions for all scripts. They run in a directory with a quota, which {@code $B} and {@code
+     * $C} name on the other mounts.
+     */
+    private static final String FUNCTIONS =
+            """
+      set -eu; export LC_ALL=C
+      refused() { if said=$("$@" 2>&1) || [[ $said != *"quota exceeded"* ]]; then echo "not refused: $*: $said" >&2; exit 1; fi; }
+      is() { [ "$1" = "$2" ] || { echo "line $BASH_LINENO: $1 instead of $2" >&2; exit 1; }; }
+      usage() { getfattr --absolute-names --only-values -n system.keelfs.usage "$1"; }
+      as() { setpriv --reuid $1 --regid $1 --clear-groups "${@:2}"; }
+      """;
+
+    @TempDir static Path directory;
+    @AutoClose private static Cluster cluster;
+
+    @BeforeAll
+    static void start() {
+        cluster = Cluster.builder().nodes(1).replicas(1).mounts(3).start(directory.resolve("run"));
+    }
+
+    private static String run(String name, String script) {
+        String place =
+                "mkdir -p '%1$s/%4$s'; cd '%1$s/%4$s'; B='%2$s/%4$s'; C='%3$s/%4$s'\n"
+                        .formatted(cluster.mount(1), cluster.mount(2), cluster.mount(3), name);
+        return cluster.shell(FUNCTIONS + place + script, SHELL).orThrow();
+    }
+
+    private static void quota(String arguments) {
+        cluster.admin(("quota " + arguments).split(" ")).orThrow();
+    }
+
+    @Test
+    void oneMountIsExactAndFreedRoomCanBeUsedAtOnce() {
+        run("exact", "mkdir -p sub/deep; echo x >sub/deep/old");
+        quota("set /exact --size 1M --files 8");
+        run(
+                "exact",
+                """
+        head -c 2000000 /dev/urandom >../random
+        refused dd if=../random of=sub/f bs=10000
+        is $(stat -c %s sub/f) 1044480
+        sync sub/f; cmp -n 1044480 ../random "$B/sub/f"
+        is "$(usage .)" "1048576 4"
+        is "$(df --output=size,avail,itotal,iavail sub | tail -1 | xargs)" "1024 0 8 4"
+        dd if=/dev/zero of=sub/f bs=4096 count=9 conv=notrunc,fsync status=none
+        head -c 4094 /dev/zero >>sub/deep/old
+        refused dd if=/dev/zero of=sub/deep/old bs=1 count=1 oflag=append conv=notrunc
+        refused truncate -s +1 sub/f
+        refused fallocate -l 1 empty
+        for i in 1 2 3; do rm sub/f; dd if=../random of=sub/f bs=4096 count=255 status=none; done
+        truncate -s 0 sub/f; refused cp ../random sub/f; is $(stat -c %s sub/f) 1044480
+        touch a; mkdir b; ln -s a c
+        refused touch d; refused mkdir d; refused ln -s a d; refused mkfifo d
+        rm c; mkdir d
+        """);
+        assertTrue(
+                cluster.admin("status")
+                        .orThrow()
+                        .contains(
+                                "the quota of directory /exact in volume main is 90 % full or more: 1.0 MiB of 1.0 MiB and 8 of 8 files"));
+        var put = cluster.admin("put", cluster.mount().resolve("random").toString(), "/exact/put");
+        assertTrue(put.exitCode() != 0 && put.errors().contains("quota"), put.errors());
+        quota("remove /exact");
+        run("exact", "cp ../random more");
+    }
+
+    @Test
+    void quotasNestAndHoldAgainstRenamesLinksAndClones() {
+        run(
+                "outer",
+                "mkdir -p inner ../free/tree/sub; truncate -s 3M inner/full; truncate -s 2M ../free/tree/sub/f; truncate -s 70M ../free/big");
+        quota("set /outer --size 6M");
+        quota("set /outer/inner --size 2M");
+        run(
+                "outer",
+                """
+        refused truncate -s 1 inner/new
+        refused mv ../free/tree inner/; refused mv ../free/tree/sub/f inner/; refused ln ../free/tree/sub/f inner/
+        mv ../free/tree .
+        refused truncate -s +1025K tree/sub/f; truncate -s +1M tree/sub/f
+        is "$(usage .)" "6291456 6"
+        mv inner/full .; truncate -s 1M ../free/one; refused mv ../free/one inner/
+        mv ../free/one full; truncate -s 2M inner/new
+        mv tree ../free/; truncate -s 100M ../free/tree/sub/f
+        refused cp --sparse=never ../free/big copy
+        chmod 700 inner; is "$(as 1001 getfattr -n system.keelfs.usage inner 2>&1)" "inner: system.keelfs.usage: Permission denied"
+        """);
+        String inner = cluster.mount(2).resolve("outer/inner").toString();
+        assertTrue(cluster.keelfs("du", inner).orThrow().contains("2.0 MiB      1  " + inner));
+        assertTrue(
+                cluster.admin("du", "--json", "/outer/inner")
+                        .orThrow()
+                        .contains("\"bytes\" : 2097152"));
+    }
+
+    @Test
+    void theQuotasOfAUserAndAGroupFollowTheOwner() {
+        quota("set --user 1001 --size 1M");
+        quota("set --group 1600 --files 2");
+        run(
+                "owners",
+                """
+        chmod 777 .; as 1001 truncate -s 1M mine; refused as 1001 truncate -s 1 more
+        truncate -s 1 roots; refused chown 1001 roots
+        exec 3<mine; rm mine; refused chown 1001 roots; exec 3<&-
+        sync .; chown 1001 roots
+        mkdir team; chgrp 1600 team; chmod 2777 team
+        as 1002 touch team/a; refused as 1002 touch team/b; refused chgrp 1600 roots
+        """);
+        assertTrue(
+                cluster.admin("quota", "list")
+                        .orThrow()
+                        .matches("(?s).*main +group +1600 +0 B +- +2 +2\n.*"));
+    }
+
+    /** Holes count, so the mounts need not store a gigabyte. */
+    @Test
+    void eachOtherBusyMountAddsAtMost256MiBAndFsckAgreesWithTheSums() {
+        run("busy", "mkdir a b c");
+        quota("set /busy --size 1G");
+        long bytes =
+                Long.parseLong(
+                        run(
+                                        "busy",
+                                        """
+        fill() { perl -e 'open F, ">", $ARGV[0] or die; 1 while truncate F, $n += 1 << 20; $!{EDQUOT} or die $!; require IO::Handle; F->sync or die $!' "$1"; }
+        fill a/f & a=$!; fill "$B/b/f" & b=$!; fill "$C/c/f"; wait $a; wait $b
+        is $(usage . | cut -d' ' -f1) $(($(stat -c %s ?/f | paste -sd+)))
+        usage . | cut -d' ' -f1
+        """)
+                                .strip());
+        assertTrue(bytes >= 1L << 30 && bytes <= (1L << 30) + (512L << 20), bytes + " bytes");
+        cluster.admin("fsck").orThrow();
+    }
+}
