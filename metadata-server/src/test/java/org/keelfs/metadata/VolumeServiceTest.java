@@ -26,6 +26,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
+import org.keelfs.client.mount.Mount;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
@@ -59,6 +60,8 @@ import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.KeySlot;
 import org.keelfs.wire.proto.PeopleProto.PeopleAction;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
+import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
@@ -290,6 +293,11 @@ final class VolumeServiceTest {
         int id = create();
         grantAliceAndStaff();
         fill(server.mount("a", NAME));
+        var quota = SetQuotaRequest.newBuilder().setVolume(NAME).setUser("1500").setFiles(9);
+        assertEquals(
+                0,
+                TestServer.call(admin, RpcMethod.SET_QUOTA, quota.build(), SetQuotaReply.parser())
+                        .getErrno());
         assertEquals(0, remove(admin, id, true).getErrno());
         await().pollInterval(Duration.ofMillis(10))
                 .until(() -> status().getVolumeRemovals(0).getRemovedFiles() > 0);

@@ -298,6 +298,7 @@ final class ArchitectureTest {
             clientPackageUses(
                     "inode", "api", "kernel", "cache", "data", "meta", "lease", "namespace");
             clientPackageUses("kernel", "api", "cache", "lease");
+            clientPackageUses("quota", "api", "inode", "cache", "data", "meta", "namespace");
         }
 
         /**
@@ -333,11 +334,6 @@ final class ArchitectureTest {
         @Test
         void encryptedNamesNeedOnlyTheApi() {
             clientPackageUses("names", "api");
-        }
-
-        @Test
-        void quotasStandBetweenTheCallsAndTheInodes() {
-            clientPackageUses("quota", "api", "inode", "cache", "data", "meta", "namespace");
         }
 
         @Test
