@@ -26,7 +26,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
-import org.keelfs.client.mount.Mount;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;

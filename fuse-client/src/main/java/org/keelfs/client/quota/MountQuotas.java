@@ -198,12 +198,11 @@ public final class MountQuotas {
                 };
         Usage amount = Usage.ZERO;
         if (!gained.rooms(false).isEmpty()) {
-            boolean frees =
-                    replaced != null && (replaced.isDirectory() || replaced.linkCount() == 1);
-            amount =
-                    withTree(call, moved)
-                            .minus(frees ? withTree(call, replaced) : Usage.ZERO)
-                            .max(Usage.ZERO);
+            Usage freed =
+                    replaced != null && (replaced.isDirectory() || replaced.linkCount() == 1)
+                            ? withTree(call, replaced)
+                            : Usage.ZERO;
+            amount = withTree(call, moved).minus(freed).max(Usage.ZERO);
         }
         Reservation room = rooms.reserve(call, gained, amount);
         return new Reservation(

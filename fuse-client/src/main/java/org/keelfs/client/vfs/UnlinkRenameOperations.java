@@ -257,10 +257,10 @@ final class UnlinkRenameOperations {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
-        boolean exchanges = victim != null && (flags & RenameCommand.EXCHANGE) != 0;
+        boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);
                 Reservation back =
-                        exchanges
+                        exchanges && victim != null
                                 ? quotas.move(call, victim, newParent, oldParent, source)
                                 : Reservation.none();
                 Reservation whiteout =
