@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assertions.fail;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
@@ -32,6 +33,7 @@ import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.Caller;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.UsageRecount;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
@@ -388,6 +390,13 @@ final class VolumeServiceTest {
                                     return true;
                                 });
             }
+            var _ =
+                    store.read(
+                            tables -> {
+                                new UsageRecount(tables, _ -> {}, wrong -> fail(wrong.toString()))
+                                        .run();
+                                return true;
+                            });
             store.read(Tables::sessions).stream()
                     .filter(row -> row.state() != SessionRow.State.EVICTED)
                     .forEach(row -> rows.add("session " + row.id()));
