@@ -4,13 +4,18 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
 
 /** Quotas as programs and administrators see them, on three mounts. */
+@Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class QuotaTest {
     private static final Duration SHELL = Duration.ofSeconds(200);
 
@@ -27,7 +32,9 @@ final class QuotaTest {
       as() { setpriv --reuid $1 --regid $1 --clear-groups "${@:2}"; }
       """;
 
-    @TempDir static Path directory;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
     @AutoClose private static Cluster cluster;
 
     @BeforeAll
@@ -68,7 +75,7 @@ final class QuotaTest {
         truncate -s 0 sub/f; refused cp ../random sub/f; is $(stat -c %s sub/f) 1044480
         touch a; mkdir b; ln -s a c
         refused touch d; refused mkdir d; refused ln -s a d; refused mkfifo d
-        rm c; mkdir d
+        rm c; mkdir d; sync .
         """);
         assertTrue(
                 cluster.admin("status")
@@ -85,7 +92,7 @@ final class QuotaTest {
     void quotasNestAndHoldAgainstRenamesLinksAndClones() {
         run(
                 "outer",
-                "mkdir -p inner ../free/tree/sub; truncate -s 3M inner/full; truncate -s 2M ../free/tree/sub/f; truncate -s 70M ../free/big");
+                "mkdir -p inner ../free/tree/sub; truncate -s 3M inner/full; truncate -s 2M ../free/tree/sub/f; head -c 17M /dev/zero >../free/big");
         quota("set /outer --size 6M");
         quota("set /outer/inner --size 2M");
         run(
@@ -99,7 +106,7 @@ final class QuotaTest {
         mv inner/full .; truncate -s 1M ../free/one; refused mv ../free/one inner/
         mv ../free/one full; truncate -s 2M inner/new
         mv tree ../free/; truncate -s 100M ../free/tree/sub/f
-        refused cp --sparse=never ../free/big copy
+        refused cp ../free/big copy
         chmod 700 inner; is "$(as 1001 getfattr -n system.keelfs.usage inner 2>&1)" "inner: system.keelfs.usage: Permission denied"
         """);
         String inner = cluster.mount(2).resolve("outer/inner").toString();
@@ -120,7 +127,8 @@ final class QuotaTest {
         chmod 777 .; as 1001 truncate -s 1M mine; refused as 1001 truncate -s 1 more
         truncate -s 1 roots; refused chown 1001 roots
         exec 3<mine; rm mine; refused chown 1001 roots; exec 3<&-
-        sync .; chown 1001 roots
+        # The kernel tells of a last close in the background.
+        timeout 60 sh -c "until chown 1001 roots; do sleep 0.1; done"
         mkdir team; chgrp 1600 team; chmod 2777 team
         as 1002 touch team/a; refused as 1002 touch team/b; refused chgrp 1600 roots
         """);

@@ -47,6 +47,7 @@ final class PrivateVolumeTest {
             worksOnHerMount(devices);
             leavesAProgramWaiting(devices);
             keepsTheLimitsOfPosix(devices);
+            hasAQuotaWithoutAKey(devices);
             ByteString oldSlot = isShared(devices);
             isTakenBack(devices, oldSlot);
             onlyHerHostNamesTheWait(devices);
@@ -110,6 +111,17 @@ final class PrivateVolumeTest {
         on alice block create $secret --size 1M; same $secret $(ls alice.mnt/block-devices)
         """
                         .formatted(secret));
+    }
+
+    private static void hasAQuotaWithoutAKey(Devices devices) {
+        devices.run(
+                """
+                        admin quota set --volume diary --user alice --size 100M
+                        mkdir alice.mnt/large; truncate -s 60M alice.mnt/large/a
+                        fails "quota exceeded" env LC_ALL=C truncate -s 60M alice.mnt/large/b
+                        same "62914560 2" "$(getfattr --only-values -n system.keelfs.usage alice.mnt/large)"
+                        rm alice.mnt/large/a; truncate -s 60M alice.mnt/large/b
+                        """);
     }
 
     /** Returns the slot of the member. */
