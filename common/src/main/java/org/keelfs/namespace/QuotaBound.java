@@ -34,7 +34,8 @@ public final class QuotaBound {
      * @param file null while its creation is in the queue of its mount. EAGAIN then: the server
      *     does not know its quotas yet
      */
-    public void requireChunk(Tables tables, int volume, @Nullable InodeRow file, long end) {
+    public void requireChunk(
+            Tables tables, QuotaSearch search, int volume, @Nullable InodeRow file, long end) {
         if (!tables.usage().hasQuotas(volume)) {
             return;
         }
@@ -42,7 +43,6 @@ public final class QuotaBound {
             throw new FsException(Errno.EAGAIN, "the file is not created yet");
         }
         long more = Math.max(0, Usage.blocksOfChunkEnd(end) - Usage.of(file).blocks());
-        var search = new QuotaSearch(tables, volume, DEPTH_MAX);
         for (QuotaUse use :
                 quotasOf(
                         search,
@@ -65,7 +65,7 @@ public final class QuotaBound {
                 || !tables.usage().hasQuotas(volume)) {
             return;
         }
-        var search = new QuotaSearch(tables, volume, DEPTH_MAX);
+        QuotaSearch search = search(tables, volume);
         Map<InodeId, Optional<InodeRow>> parents = new LinkedHashMap<>();
         long margin = -1;
         for (int i = 0; i < commands.size(); i++) {
@@ -128,5 +128,10 @@ public final class QuotaBound {
                                                 && row.state() == SessionRow.State.OPEN)
                         .count();
         return sessionsMax.merge(volume, open, Math::max);
+    }
+
+    /** One search serves all chunks or commands of a call. */
+    public static QuotaSearch search(Tables tables, int volume) {
+        return new QuotaSearch(tables, volume, DEPTH_MAX);
     }
 }

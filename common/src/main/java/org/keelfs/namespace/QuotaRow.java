@@ -4,8 +4,9 @@ package org.keelfs.namespace;
  * A quota.
  *
  * @param limit each part may be {@link Usage#NO_LIMIT}
- * @param usedWhenSet may be above the limit. The server's own bound begins at the greater of the
- *     two, so programs can still fill the holes of files that were there
+ * @param usedWhenSet may be above the limit, and rises when moved files pass it. The server's own
+ *     bound begins at the greater of the two, so programs can still fill the holes of files that
+ *     were there
  */
 public record QuotaRow(QuotaAccount account, Usage limit, Usage usedWhenSet) {
     /** Quotas that administrators may set in a cluster. The status reads them all every 5 s. */

@@ -13,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.QuotaAccount;
+import org.keelfs.namespace.QuotaRow;
 import org.keelfs.namespace.Usage;
 import org.keelfs.tables.proto.Rows;
 
@@ -32,6 +33,9 @@ final class UsageChanges {
 
     private final StoredUsage rows;
     private final Map<QuotaAccount, Usage> owners = new LinkedHashMap<>();
+
+    /** The part of each difference in {@link #directories} that comes from moved inodes. */
+    private final Map<QuotaAccount, Usage> moving = new LinkedHashMap<>();
 
     /**
      * A directory is mostly younger than its parent. So the highest number goes first, and most
@@ -111,6 +115,13 @@ final class UsageChanges {
         if (to != null) {
             add(to, to.own, below);
         }
+        if (from != null && to != null && to.parent != null && !to.parent.equals(from.parent)) {
+            Usage amount = to.own.plus(below);
+            moving.merge(to.parent, amount, Usage::plus);
+            if (from.parent != null) {
+                moving.merge(from.parent, Usage.ZERO.minus(amount), Usage::plus);
+            }
+        }
     }
 
     private void add(Counted where, Usage own, Usage below) {
@@ -126,23 +137,55 @@ final class UsageChanges {
     }
 
     void addToParent(QuotaAccount directory, Usage difference) {
+        addToParent(directory, difference, Usage.ZERO);
+    }
+
+    private void addToParent(QuotaAccount directory, Usage difference, Usage moved) {
         QuotaAccount parent =
                 parent(directory.volume(), rows.keys().get(Family.LINK, Keys.of(directory.id())));
         if (parent != null) {
             add(parent, difference);
+            if (!moved.equals(Usage.ZERO)) {
+                moving.merge(parent, moved, Usage::plus);
+            }
         }
     }
 
     /** Writes all differences, and passes those of directories up. */
     void write() {
         owners.forEach((owner, difference) -> rows.add(Keys.USAGE, owner, difference));
+        Map<QuotaAccount, Usage> movedIn = new LinkedHashMap<>();
         for (int steps = 0; !directories.isEmpty(); steps++) {
             Map.Entry<QuotaAccount, Usage> next = directories.pollLastEntry();
             rows.add(Keys.USAGE, next.getKey(), next.getValue());
+            Usage moved = Objects.requireNonNullElse(moving.remove(next.getKey()), Usage.ZERO);
+            if (!moved.equals(Usage.ZERO)) {
+                movedIn.merge(next.getKey(), moved, Usage::plus);
+            }
             if (steps >= STEPS_MAX) {
                 rows.add(Keys.CARRY, next.getKey(), next.getValue());
-            } else if (!next.getValue().equals(Usage.ZERO)) {
-                addToParent(next.getKey(), next.getValue());
+            } else if (!next.getValue().equals(Usage.ZERO) || !moved.equals(Usage.ZERO)) {
+                addToParent(next.getKey(), next.getValue(), moved);
+            }
+        }
+        movedIn.forEach(this::liftBound);
+    }
+
+    /**
+     * Nobody refuses the removal of a name, but its file may then count under another quota. The
+     * server's bound must not refuse the bytes that mounts have accepted there.
+     */
+    private void liftBound(QuotaAccount directory, Usage movedIn) {
+        if (rows.quota(directory) instanceof QuotaRow quota) {
+            Usage start = quota.limit().max(quota.usedWhenSet());
+            Usage sum = rows.sum(directory).capped();
+            Usage lifted =
+                    start.max(
+                            new Usage(
+                                    Math.min(sum.blocks(), start.blocks() + movedIn.blocks()),
+                                    Math.min(sum.files(), start.files() + movedIn.files())));
+            if (!lifted.equals(start)) {
+                rows.putQuota(new QuotaRow(directory, quota.limit(), lifted));
             }
         }
     }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.reflect.Proxy;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -248,5 +249,76 @@ final class UsageSumsTest {
                                 Usage.ZERO));
         List<QuotaUse> deep = new QuotaSearch(tables, 1, QuotaSearch.DEPTH_MAX).above(last[0]);
         assertEquals(List.of(Usage.ZERO), deep.stream().map(use -> use.quota().limit()).toList());
+    }
+
+    @Test
+    void aSearchPassesEachDirectoryOnce() {
+        List<InodeId> chain = new ArrayList<>(List.of(InodeId.ROOT));
+        record(
+                t -> {
+                    for (int i = 0; i < 300; i++) {
+                        chain.add(
+                                mkdir(chain.getLast(), Name.of("d"))
+                                        .run(t, ORIGIN)
+                                        .inodeOrThrow()
+                                        .inode());
+                    }
+                });
+        tables.usage()
+                .putQuota(
+                        new QuotaRow(
+                                QuotaAccount.ofDirectory(1, chain.get(100)),
+                                Usage.UNLIMITED,
+                                Usage.ZERO));
+        int[] reads = {0};
+        var counting =
+                (Tables)
+                        Proxy.newProxyInstance(
+                                Tables.class.getClassLoader(),
+                                new Class<?>[] {Tables.class},
+                                (_, method, arguments) -> {
+                                    reads[0] += method.getName().equals("links") ? 1 : 0;
+                                    return method.invoke(tables, arguments);
+                                });
+        var search = new QuotaSearch(counting, 1, QuotaSearch.DEPTH_MAX);
+        for (int i = 300; i >= 0; i--) {
+            assertEquals(i >= 100 ? 1 : 0, search.above(chain.get(i)).size());
+        }
+        assertEquals(chain.size(), reads[0]);
+    }
+
+    @Test
+    void onlyWhatMovesIntoADirectoryLiftsItsBound() {
+        InodeId[] made = new InodeId[3];
+        Name f = Name.of("f");
+        record(
+                t -> {
+                    made[0] =
+                            mkdir(InodeId.ROOT, Name.of("quota"))
+                                    .run(t, ORIGIN)
+                                    .inodeOrThrow()
+                                    .inode();
+                    made[1] = mkdir(made[0], Name.of("sub")).run(t, ORIGIN).inodeOrThrow().inode();
+                    made[2] =
+                            CreateCommand.of(InodeId.ROOT, f, FileType.REGULAR.modeBits())
+                                    .run(t, ORIGIN)
+                                    .inodeOrThrow()
+                                    .inode();
+                    var _ = new LinkCommand(made[2], made[1], f).run(t, ORIGIN).orThrow();
+                    var _ =
+                            SetAttributesCommand.truncate(made[2], 100 * 4096)
+                                    .run(t, ORIGIN)
+                                    .orThrow();
+                });
+        var account = QuotaAccount.ofDirectory(1, made[0]);
+        tables.usage().putQuota(new QuotaRow(account, new Usage(10, 10), Usage.ZERO));
+        var lifted = new QuotaRow(account, new Usage(10, 10), new Usage(100, 10));
+
+        record(t -> new UnlinkCommand(InodeId.ROOT, f, false).run(t, ORIGIN).orThrow());
+        assertEquals(lifted, tables.usage().quota(account));
+
+        record(t -> SetAttributesCommand.truncate(made[2], 900 * 4096).run(t, ORIGIN).orThrow());
+        record(t -> new RenameCommand(made[1], f, made[0], f, 0).run(t, ORIGIN).orThrow());
+        assertEquals(lifted, tables.usage().quota(account));
     }
 }

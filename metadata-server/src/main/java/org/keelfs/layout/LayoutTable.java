@@ -28,6 +28,7 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.QuotaBound;
+import org.keelfs.namespace.QuotaSearch;
 import org.keelfs.namespace.Reach;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.SessionPermissions;
@@ -121,10 +122,11 @@ public final class LayoutTable<R extends ChunkRequest> {
             return Next.WAIT;
         }
         VolumeRow volume = tables.volume(request.volume);
+        QuotaSearch quotas = QuotaBound.search(tables, request.volume);
         for (int i = 0; i < request.answers.length; i++) {
             if (request.answers[i] == null) {
                 try {
-                    request.answers[i] = answer(request, i, volume, tables, nowNs);
+                    request.answers[i] = answer(request, i, volume, tables, quotas, nowNs);
                 } catch (FsException e) {
                     request.answers[i] = ChunkAnswer.refused(e.errno());
                 }
@@ -146,7 +148,12 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     /** The answer to a want, or null: then a change comes first. */
     private @Nullable ChunkAnswer answer(
-            R request, int i, @Nullable VolumeRow volume, Tables tables, long nowNs) {
+            R request,
+            int i,
+            @Nullable VolumeRow volume,
+            Tables tables,
+            QuotaSearch quotas,
+            long nowNs) {
         ChunkWant want = request.wants.get(i);
         InodeRow inode = tables.inode(want.inode());
         boolean reachable =
@@ -189,6 +196,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (inFile && (decision == LayoutDecision.CREATE || decision == LayoutDecision.COPY)) {
             bound.requireChunk(
                     tables,
+                    quotas,
                     request.volume,
                     inode,
                     FileSize.chunkEnd(want.index(), volume.chunkBytes()));

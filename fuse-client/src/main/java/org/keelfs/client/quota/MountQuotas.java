@@ -40,13 +40,18 @@ public final class MountQuotas {
 
     private static final Usage ONE_FILE = new Usage(0, 1);
 
+    /** Smaller files lose a name without a wait: git(1) links and removes each object. */
+    private static final long SMALL_BYTES = 64 << 10;
+
     private final MetadataSession session;
     private final InodeReader reader;
+    private final UnsentUsage unsent;
     private final QuotaRooms rooms;
 
     public MountQuotas(MetadataSession session, InodeReader reader, UnsentUsage unsent) {
         this.session = session;
         this.reader = reader;
+        this.unsent = unsent;
         this.rooms = new QuotaRooms(session, unsent);
         session.news().onQuotaChange(rooms::onQuotaChange);
     }
@@ -211,6 +216,32 @@ public final class MountQuotas {
                         rooms.onMoved(moved);
                     }
                     room.end(used);
+                });
+    }
+
+    /**
+     * A file that loses one of several names may then count under other quotas. This is never
+     * refused.
+     *
+     * @param file loses a name, or null
+     */
+    public Reservation unlink(Call call, @Nullable Attributes file) {
+        if (areAbsent() || file == null || file.isDirectory() || file.linkCount() < 2) {
+            return Reservation.none();
+        }
+        boolean isLarge = file.size() > SMALL_BYTES;
+        if (isLarge && unsent.writeBacks().isIncomplete(file.inode())) {
+            call.beforeWait();
+            unsent.trySend(file.inode());
+        }
+        return new Reservation(
+                used -> {
+                    if (used) {
+                        rooms.onMoved(file);
+                        if (isLarge) {
+                            rooms.ledger.forgetAnswers();
+                        }
+                    }
                 });
     }
 

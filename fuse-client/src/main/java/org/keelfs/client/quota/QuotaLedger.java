@@ -44,6 +44,9 @@ final class QuotaLedger {
 
     private long forgottenAt;
 
+    /** All that calls of this mount have wanted to add, also under no quota. */
+    private Usage grown = Usage.ZERO;
+
     /** One quota. The amounts of this mount count from its start. */
     static final class Room {
         final QuotaAccount account;
@@ -93,10 +96,13 @@ final class QuotaLedger {
      * @param levels of new directories between the inode and the one that the answer was about
      * @param inheritedGid of a directory with the setgid bit
      */
-    record Scope(List<Room> rooms, long askedNs, int levels, @Nullable Integer inheritedGid) {}
+    record Scope(List<Room> rooms, Age age, int levels, @Nullable Integer inheritedGid) {}
+
+    /** The moment of a question. */
+    record Age(long askedNs, Usage grown) {}
 
     /** A question on its way to the server. */
-    record Question(InodeId inode, List<QuotaAccount> owners, long askedAt, long askedNs) {}
+    record Question(InodeId inode, List<QuotaAccount> owners, long askedAt, Age age) {}
 
     /** The quotas above an inode, and those of some owners. */
     record Found(Scope scope, List<Room> ofOwners) {
@@ -115,13 +121,13 @@ final class QuotaLedger {
     /** Null: the server must be asked. */
     synchronized @Nullable Found find(InodeId inode, List<QuotaAccount> owners, long nowNs) {
         Scope scope = ofInode.get(inode);
-        if (scope == null || nowNs - scope.askedNs >= VALID_NS) {
+        if (scope == null || isOld(scope.age, nowNs)) {
             return null;
         }
         List<Room> found = new ArrayList<>(0);
         for (QuotaAccount owner : owners) {
             Scope known = ofOwner.get(owner);
-            if (known == null || nowNs - known.askedNs >= VALID_NS) {
+            if (known == null || isOld(known.age, nowNs)) {
                 return null;
             }
             found.addAll(known.rooms);
@@ -130,7 +136,27 @@ final class QuotaLedger {
     }
 
     synchronized Question ask(InodeId inode, List<QuotaAccount> owners, long nowNs) {
-        return new Question(inode, owners, ++clock, nowNs);
+        return new Question(inode, owners, ++clock, new Age(nowNs, grown));
+    }
+
+    /**
+     * Another mount may have moved the inode under a quota. So an answer ends after half of an
+     * allowance too.
+     */
+    private boolean isOld(Age age, long nowNs) {
+        Usage since = grown.minus(age.grown);
+        return nowNs - age.askedNs >= VALID_NS
+                || since.blocks() >= ALLOWANCE.blocks() / 2
+                || since.files() >= ALLOWANCE.files() / 2;
+    }
+
+    synchronized void onWanted(Usage amount) {
+        grown = grown.plus(amount);
+    }
+
+    /** The quotas above an inode in the last answer, however old. Null if there is none. */
+    synchronized @Nullable List<Room> lastAbove(InodeId inode) {
+        return ofInode.get(inode) instanceof Scope scope ? scope.rooms : null;
     }
 
     synchronized Found onAnswer(Question question, int volume, RoomReply reply) {
@@ -149,7 +175,7 @@ final class QuotaLedger {
         var scope =
                 new Scope(
                         List.copyOf(above),
-                        question.askedNs,
+                        question.age,
                         0,
                         reply.hasInheritedGid() ? reply.getInheritedGid() : null);
         if (reply.getErrno() == 0 && question.askedAt > forgottenAt) {
@@ -159,7 +185,7 @@ final class QuotaLedger {
                         owner,
                         new Scope(
                                 owned.stream().filter(room -> room.account.equals(owner)).toList(),
-                                question.askedNs,
+                                question.age,
                                 0,
                                 null));
             }
@@ -175,10 +201,7 @@ final class QuotaLedger {
                     made.inode(),
                     made.isDirectory()
                             ? new Scope(
-                                    above.rooms,
-                                    above.askedNs,
-                                    above.levels + 1,
-                                    above.inheritedGid)
+                                    above.rooms, above.age, above.levels + 1, above.inheritedGid)
                             : above);
         }
     }
@@ -189,7 +212,15 @@ final class QuotaLedger {
             forgetAnswers();
         } else {
             forgottenAt = ++clock;
-            ofInode.remove(moved.inode());
+            // The old answer stays, to show what has changed.
+            ofInode.computeIfPresent(
+                    moved.inode(),
+                    (_, old) ->
+                            new Scope(
+                                    old.rooms,
+                                    new Age(old.age.askedNs - VALID_NS, old.age.grown),
+                                    0,
+                                    null));
         }
     }
 

@@ -64,6 +64,18 @@ final class QuotaRooms {
             call.beforeWait();
         }
         // After an error no quota applies: the call itself meets the error too.
+        List<Room> before = ledger.lastAbove(inode);
+        Found found = learn(inode, owners);
+        if (before != null && !before.containsAll(found.scope().rooms())) {
+            // The inode has come under a quota, and the ledger lacks what this mount has added to
+            // it.
+            send(true, false);
+            return learn(inode, owners);
+        }
+        return found;
+    }
+
+    private Found learn(InodeId inode, List<QuotaAccount> owners) {
         QuotaLedger.Question question = ledger.ask(inode, owners, System.nanoTime());
         return ledger.onAnswer(question, session.volume().getId(), ask(inode, owners));
     }
@@ -99,6 +111,7 @@ final class QuotaRooms {
 
     /** Reserves the amount, or throws EDQUOT. */
     Reservation reserve(Call call, Search search, Usage amount) {
+        ledger.onWanted(amount);
         boolean hasFreed = false;
         for (int round = 0; ; round++) {
             List<Room> rooms = search.rooms(round > 0);

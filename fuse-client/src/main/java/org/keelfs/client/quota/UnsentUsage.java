@@ -67,4 +67,13 @@ public record UnsentUsage(
             LOG.debug("{}: its size is not counted yet: {}", inode, e.getMessage());
         }
     }
+
+    /** Sends the size of one file. Its own fsync(2) reports a failure. */
+    void trySend(InodeId inode) {
+        try {
+            writeBacks.send(inode);
+        } catch (FsException e) {
+            LOG.debug("{}: its size is not counted yet: {}", inode, e.getMessage());
+        }
+    }
 }

@@ -78,6 +78,14 @@ final class UnlinkRenameOperations {
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
+        try (Reservation room = quotas.unlink(call, victim)) {
+            remove(call, parent, name, directory, victim);
+            room.use();
+        }
+    }
+
+    private void remove(
+            Call call, InodeId parent, Name name, boolean directory, Attributes victim) {
         if (victim.isDirectory()) {
             prefetcher.onRemovingDirectory(call);
         }
@@ -263,12 +271,13 @@ final class UnlinkRenameOperations {
                         exchanges && victim != null
                                 ? quotas.move(call, victim, newParent, oldParent, source)
                                 : Reservation.none();
+                Reservation replaced = quotas.unlink(call, exchanges ? null : victim);
                 Reservation whiteout =
                         (flags & RenameCommand.WHITEOUT) != 0
                                 ? quotas.newInode(call, oldParent)
                                 : Reservation.none()) {
             storeAndRename(call, command, source, victim);
-            List.of(there, back, whiteout).forEach(Reservation::use);
+            List.of(there, back, replaced, whiteout).forEach(Reservation::use);
         }
         names.onRenamed(source.inode(), newParent, newName);
         if (victim != null && (flags & RenameCommand.EXCHANGE) != 0) {

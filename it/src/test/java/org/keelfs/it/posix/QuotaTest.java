@@ -157,4 +157,33 @@ final class QuotaTest {
         assertTrue(bytes >= 1L << 30 && bytes <= (1L << 30) + (512L << 20), bytes + " bytes");
         cluster.admin("fsck").orThrow();
     }
+
+    @Test
+    void aWriterLearnsInTimeThatItsFileHasComeUnderAQuota() {
+        run("moved", "mkdir -p in job");
+        quota("set /moved/in --size 16M");
+        run(
+                "moved",
+                """
+        grow() { perl -e 'open F, "+<", $ARGV[0] or die; syswrite F, "x"; system($ARGV[1]) == 0 or die; 1 while $n < 1 << 30 && sysseek(F, $n += 8 << 20, 0) && syswrite F, "x"; $!{EDQUOT} or die "not refused"; require IO::Handle; F->sync or die $!' "$@"; }
+        touch own; ln own in/own; grow own "rm own"
+        is $(stat -c %s in/own) 8388609; rm in/own
+        touch job/f; grow job/f "mv '$B/job' '$B/in/'"
+        is $(($(stat -c %s in/job/f) <= (16 + 256) << 20)) 1
+        """);
+    }
+
+    @Test
+    void theRemovalOfANameCostsNoOtherFileItsBytes() {
+        run("linked", "mkdir in");
+        quota("set /linked/in --size 16M");
+        run(
+                "linked",
+                """
+        touch huge; ln huge in/huge
+        perl -e 'open F, ">", "in/f" or die; syswrite F, "kept" or die; truncate "huge", 4 << 30 or die; unlink "huge" or die; -s $ARGV[0] or die; require IO::Handle; F->sync or die $!' "$B/in/huge"
+        is "$(cat "$B/in/f")" kept
+        refused truncate -s 1M in/f
+        """);
+    }
 }
