@@ -104,6 +104,13 @@ final class SlotChange {
                     "a private volume has up to %d members beside its owner"
                             .formatted(MessageLimits.VOLUME_MEMBERS_MAX));
         }
+        // Each member needs a generation for her revocation. A server that lies would not refuse.
+        if (next.generation() + members.size() > MessageLimits.GENERATIONS_MAX) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "the volume has used up its %d generations of keys: copy its files to a new volume"
+                            .formatted(MessageLimits.GENERATIONS_MAX));
+        }
         var set =
                 SetSlots.newBuilder()
                         .setOldSlot(present.getSlot())

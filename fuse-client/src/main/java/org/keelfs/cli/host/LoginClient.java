@@ -79,23 +79,24 @@ public record LoginClient(LoginToken token) {
         var _ = ask(request(old.secret()).mergeLogin(change(old, next, content)));
     }
 
-    /** Logs in with her password. */
-    public void logIn(LoginSecret password, LoginFiles files)
+    /** Logs in with her password, and returns her wallet. */
+    public OpenWallet logIn(LoginSecret password, LoginFiles files)
             throws IOException, InterruptedException {
-        logIn(request(password), password, files);
+        return logIn(request(password), password, files);
     }
 
     /** Sets her first password, and logs in. */
     public void logIn(
             OpenWallet ofToken, LoginSecret password, WalletValue content, LoginFiles files)
             throws IOException, InterruptedException {
-        logIn(
-                request(ofToken.secret()).mergeLogin(change(ofToken, password, content)),
-                password,
-                files);
+        var _ =
+                logIn(
+                        request(ofToken.secret()).mergeLogin(change(ofToken, password, content)),
+                        password,
+                        files);
     }
 
-    private void logIn(JoinRequest.Builder request, LoginSecret password, LoginFiles files)
+    private OpenWallet logIn(JoinRequest.Builder request, LoginSecret password, LoginFiles files)
             throws IOException, InterruptedException {
         KeyRequest key = KeyRequest.create();
         JoinClient.Admitted admitted =
@@ -106,11 +107,9 @@ public record LoginClient(LoginToken token) {
                         JoinClient.certificate(reply.getAuthority()),
                         JoinClient.certificate(reply.getClientCertificate()),
                         key.key());
-        files.keep(
-                address(reply.getGroup()),
-                admitted,
-                identity,
-                decrypt(password, reply.getWallet()));
+        WalletValue wallet = decrypt(password, reply.getWallet());
+        files.keep(address(reply.getGroup()), admitted, identity, wallet);
+        return new OpenWallet(password, reply.getWallet(), wallet);
     }
 
     /** Servers may have joined since the token was made. */

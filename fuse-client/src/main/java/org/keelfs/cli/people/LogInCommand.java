@@ -1,16 +1,20 @@
 package org.keelfs.cli.people;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.host.LoginClient;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.SecretInput;
 import org.keelfs.cli.host.Wallets;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.crypto.LoginSecret;
 import org.keelfs.crypto.TypedSecrets;
 import org.keelfs.join.LoginToken;
 import org.keelfs.wire.proto.PeopleProto.WalletValue;
@@ -82,7 +86,8 @@ public final class LogInCommand implements Callable<Integer> {
                     "recovery code: %s%nKeep it on paper. If you lose your password, only this code opens your private volumes.%n",
                     TypedSecrets.format(wallet.getRecoveryCode().toByteArray()));
         } else {
-            client.logIn(client.secretOf(SecretInput.read(passwordFile, "password")), files);
+            LoginSecret password = client.secretOf(SecretInput.read(passwordFile, "password"));
+            saveOwnSecrets(client, client.logIn(password, files), files);
         }
         List<String> volumes = files.volumes();
         System.err.printf(
@@ -92,5 +97,32 @@ public final class LogInCommand implements Callable<Integer> {
                         ? "no key of a volume yet"
                         : "the keys of " + Printable.of(String.join(", ", volumes)));
         return ExitCode.OK;
+    }
+
+    /**
+     * After a reset of her password, this device may have the last secret of a private volume. A
+     * logout would delete it. An outdated secret stays out: it would replace the right one on her
+     * other devices.
+     */
+    private static void saveOwnSecrets(
+            LoginClient client, LoginClient.OpenWallet present, LoginFiles files)
+            throws IOException, InterruptedException {
+        var missing = new TreeMap<>(files.privateSecrets(client.token()));
+        missing.keySet().removeAll(Wallets.privateSecrets(present.content()).keySet());
+        if (missing.isEmpty()) {
+            return;
+        }
+        WalletValue wallet = present.content();
+        try (var server = AdminConnection.of(files)) {
+            for (var own : missing.entrySet()) {
+                if (own.getValue().open(server.readKeys(own.getKey()).getSlot(), own.getKey())
+                        != null) {
+                    wallet = Wallets.with(wallet, own.getKey(), own.getValue().text());
+                }
+            }
+        }
+        if (!wallet.equals(present.content())) {
+            client.replace(present, present.secret(), wallet);
+        }
     }
 }

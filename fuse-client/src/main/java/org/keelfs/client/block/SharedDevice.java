@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
@@ -50,6 +51,9 @@ final class SharedDevice implements BlockDevice, Attachment {
 
     /** Time for the server to tell a new size. */
     private static final int SIZE_MS = 1_000;
+
+    /** Pause between two looks at the term of the session. */
+    private static final long TERM_POLL_NS = 50_000_000;
 
     private final BlockParts parts;
     private final ChunkKeys keys;
@@ -187,6 +191,7 @@ final class SharedDevice implements BlockDevice, Attachment {
                 source.remaining(),
                 RUN_SECTORS_MAX,
                 (index, run, at) -> {
+                    awaitNewestKeys();
                     var plain = new PlainRun(cipher, keys, run, part(source, run, at));
                     PayloadBuffer stored = allocate(run);
                     try {
@@ -198,6 +203,17 @@ final class SharedDevice implements BlockDevice, Attachment {
                         stored.release();
                     }
                 });
+    }
+
+    /** A revocation in a private volume does not wait for a session whose term is over. */
+    private void awaitNewestKeys() {
+        while (keys.volume().isPrivate() && parts.session().leasesLeftNs() == 0) {
+            parts.session().requireAdmitted();
+            if (closed || Thread.currentThread().isInterrupted()) {
+                throw new FsException(Errno.EINTR, "the request was given up");
+            }
+            LockSupport.parkNanos(TERM_POLL_NS);
+        }
     }
 
     private PayloadBuffer allocate(SectorRun run) {

@@ -105,7 +105,7 @@ public final class MetadataSession implements AutoCloseable {
         this.clock = clock;
         this.deadlines = new Deadlines(config.operationTimeoutMs(), progress);
         this.term = new LeaseTerm(clock, config.leaseMarginMs());
-        this.sideRenewal = new SideRenewal(side, term, clock);
+        this.sideRenewal = new SideRenewal(side, term, clock, listener, blocking);
         this.timer = timer;
         this.blocking = blocking;
         this.rpc = connect.apply(this::onRequest);

@@ -1,5 +1,6 @@
 package org.keelfs.client.meta;
 
+import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.base.Clock;
 import org.keelfs.rpc.RpcCaller;
@@ -8,19 +9,28 @@ import org.keelfs.wire.proto.MetadataProto.RenewReply;
 
 /**
  * Renews a session over a second connection, while the usual renewal waits behind long frames. It
- * only extends the term. Recalls, restarts and the end of the session stay with the session's own
- * connection. Thread-safe; never blocks.
+ * only takes new keys, and extends the term. Recalls, restarts and the end of the session stay with
+ * the session's own connection. Thread-safe; never blocks.
  */
 final class SideRenewal {
     private final RpcCaller side;
     private final LeaseTerm term;
     private final Clock clock;
+    private final SessionListener listener;
+    private final Executor blocking;
     private final AtomicBoolean underWay = new AtomicBoolean();
 
-    SideRenewal(RpcCaller side, LeaseTerm term, Clock clock) {
+    SideRenewal(
+            RpcCaller side,
+            LeaseTerm term,
+            Clock clock,
+            SessionListener listener,
+            Executor blocking) {
         this.side = side;
         this.term = term;
         this.clock = clock;
+        this.listener = listener;
+        this.blocking = blocking;
     }
 
     /**
@@ -36,12 +46,14 @@ final class SideRenewal {
         var _ =
                 side.call(RpcMethod.RENEW, request, session.leaseTermMs)
                         .thenApply(reply -> Answers.decoded(reply, RenewReply.parser()))
-                        .whenComplete(
-                                (reply, _) -> {
-                                    if (reply != null && session.isExtendedBy(request, reply)) {
+                        .thenAcceptAsync(
+                                reply -> {
+                                    listener.onKeys(reply.getKeys());
+                                    if (session.isExtendedBy(request, reply)) {
                                         term.extend(askedNs, session.leaseTermMs);
                                     }
-                                    underWay.set(false);
-                                });
+                                },
+                                blocking)
+                        .whenComplete((_, _) -> underWay.set(false));
     }
 }

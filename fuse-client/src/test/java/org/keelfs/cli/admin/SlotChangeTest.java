@@ -3,6 +3,7 @@ package org.keelfs.cli.admin;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -11,8 +12,10 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.keelfs.cli.host.Wallets;
+import org.keelfs.cli.output.CliException;
 import org.keelfs.crypto.PrivateKeys;
 import org.keelfs.crypto.SlotSecret;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.KeysProto.MemberSlot;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.SetSlots;
@@ -78,6 +81,16 @@ final class SlotChangeTest {
             assertEquals(List.of("alice", "carol"), users(change.request()));
             assertEquals(3, change.request().getGeneration());
         }
+    }
+
+    /** With the last generation, the revocation of this member would begin no new one. */
+    @Test
+    void aServerThatUsesUpTheGenerationsGetsNoGrant() {
+        var present = listing("alice").setLastGeneration(MessageLimits.GENERATIONS_MAX - 1).build();
+        var change = new SlotChange(present, own, keys, 0);
+        assertEquals(MessageLimits.GENERATIONS_MAX, change.request().getGeneration());
+        var _ = change.grant("bob", null);
+        assertThrows(CliException.class, change::request);
     }
 
     @Test

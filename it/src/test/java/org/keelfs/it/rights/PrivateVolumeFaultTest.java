@@ -68,6 +68,10 @@ final class PrivateVolumeFaultTest {
         on bob volume accept $(on third volume grant diary bob)
         on third volume rekey diary
         echo after | device third put - /later; same after $(on bob get /later -)
+
+        on fourth login $(admin user passwd alice)
+        on alice login; on third login; on third logout; on third login
+        same after $(on third get /later -)
         """);
         }
     }
@@ -99,6 +103,31 @@ final class PrivateVolumeFaultTest {
         fails "no volume" on bob ls
         same after. $(on other get /file -); same after. $(on alice get /file -)
         """);
+        }
+    }
+
+    /** A revocation does not wait for a silent session, and a shared device needs no lease. */
+    @Test
+    void aSharedDeviceWritesNothingWhileItCouldMissANewKey() {
+        try (var devices = start(1)) {
+            String write =
+                    "timeout 8 qemu-io -f raw \"nbd+unix:///?socket=$HOME/nbd\" -c 'write 0 4k'";
+            devices.run(
+                    """
+        on alice login $(admin user add alice); on alice volume create diary --private --replicas 1
+        on alice block create disk --size 1M --shared
+        XDG_CONFIG_HOME=$HOME/alice keelfs block serve disk --socket $HOME/nbd >serve.log 2>&1 </dev/null &
+        echo $! >serve.pid; until [[ -S nbd ]]; do kill -0 $!; sleep 0.1; done
+        """);
+            try {
+                devices.run(write);
+                devices.cluster().kill9("metadata1");
+                devices.run("while %s; do ((SECONDS < 30)); sleep 1; done".formatted(write));
+                devices.cluster().up();
+                devices.run("until %s; do ((SECONDS < 60)); sleep 1; done".formatted(write));
+            } finally {
+                devices.run("kill -9 $(cat serve.pid)");
+            }
         }
     }
 
