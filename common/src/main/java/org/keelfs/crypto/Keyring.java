@@ -116,7 +116,9 @@ public final class Keyring {
             return new MasterKey(AesGcm.decrypt(AesGcm.key(derived), nonce, header, encrypted));
         } catch (AEADBadTagException e) {
             throw new FsException(
-                    Errno.EKEYREJECTED, "wrong password for this volume's keyring", e);
+                    Errno.EKEYREJECTED,
+                    "wrong password for this volume: after `keelfs volume passwd`, the setting password-file must name the new one",
+                    e);
         }
     }
 

@@ -59,6 +59,9 @@ final class ErrorPrinter {
         if (failure instanceof FileAlreadyExistsException e) {
             return e.getFile() + " exists already";
         }
+        if (failure instanceof FileSystemException e && e.getCause() instanceof FsException cause) {
+            return e.getFile() + ": " + describe(cause);
+        }
         if (failure instanceof FileSystemException e) {
             String reason = e.getReason();
             return e.getFile()
@@ -84,6 +87,9 @@ final class ErrorPrinter {
             case ENAMETOOLONG -> "a name has more than 255 bytes";
             case ENOENT -> "no such file or directory";
             case ENOTDIR -> "a part of the path is no directory";
+            case EDQUOT -> "a quota is exceeded";
+            case EROFS -> "you may only read this volume";
+            case ENODEV -> "the volume was removed";
             case ENOSPC -> "no space left on the storage nodes";
             case EIO -> "the servers or storage nodes do not answer, or data is damaged";
             default -> errno.name();

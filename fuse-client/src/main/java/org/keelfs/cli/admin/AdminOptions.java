@@ -5,6 +5,8 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
 import picocli.CommandLine.Option;
 
@@ -36,6 +38,11 @@ public final class AdminOptions {
 
     /** A connection to the metadata server. It connects with the first call. */
     public AdminConnection connect() throws Exception {
+        if (isPerson()) {
+            throw new CliException(
+                    ExitCode.REFUSED,
+                    "only an administrator runs this command: your login is not enough; see --dir");
+        }
         return new AdminConnection(load());
     }
 
@@ -44,7 +51,17 @@ public final class AdminOptions {
      * files and names none.
      */
     AdminConnection connectAsAdminOrPerson() throws Exception {
-        return isPerson() ? AdminConnection.of(LoginFiles.ofThisUser()) : connect();
+        if (isPerson()) {
+            return AdminConnection.of(LoginFiles.ofThisUser());
+        }
+        if (!isGiven() && Files.notExists(paths().admin())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "you are not logged in, and there is no "
+                            + paths().admin()
+                            + ": run `keelfs login`, or give --dir");
+        }
+        return connect();
     }
 
     boolean isPerson() {

@@ -25,7 +25,8 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs volume}. */
 @Command(
         name = "volume",
-        description = "Makes and shows volumes: file systems of their own, each with its key.",
+        description =
+                "Makes, shares and removes volumes: file systems of their own, each with its key.",
         subcommands = {
             VolumeCommand.Create.class,
             VolumeListing.ListVolumes.class,
@@ -106,6 +107,11 @@ public final class VolumeCommand {
                         "%s is private. Without your password or your recovery code, nobody can get its files back.%n",
                         name);
                 return ExitCode.OK;
+            }
+            if (admin.isPerson()) {
+                throw new CliException(
+                        ExitCode.REFUSED,
+                        "only an administrator makes an ordinary volume: add --private for one of your own");
             }
             Owner root = owner == null ? Owner.ofThisProcess() : Owner.parse(owner);
             byte[] password = PasswordFile.read(passwordFile, admin.paths());

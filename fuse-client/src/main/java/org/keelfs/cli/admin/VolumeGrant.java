@@ -1,7 +1,6 @@
 package org.keelfs.cli.admin;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -49,13 +48,13 @@ final class VolumeGrant implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         LoginFiles login = LoginFiles.ofThisUser();
-        if (!admin.isGiven()
-                && login.isLoggedIn()
-                && (login.privateSecret(volume) != null
-                        || !Files.isReadable(admin.paths().admin()))) {
+        if (admin.isPerson()
+                || (!admin.isGiven()
+                        && login.isLoggedIn()
+                        && login.privateSecret(volume) != null)) {
             return grantPrivate();
         }
-        try (var server = admin.connect()) {
+        try (var server = admin.connectAsAdminOrPerson()) {
             KeyGrant grant = KeyGrant.of(server, volume, admin, passwordFile);
             var request =
                     ChangePeopleRequest.newBuilder()

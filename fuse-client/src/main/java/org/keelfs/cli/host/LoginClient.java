@@ -44,7 +44,7 @@ public record LoginClient(LoginToken token) {
 
     /** Asks for her password, and fetches her wallet. */
     public OpenWallet open(@Nullable Path passwordFile) throws IOException, InterruptedException {
-        return open(secretOf(SecretInput.read(passwordFile, "password")));
+        return open(secretOf(SecretInput.read(passwordFile, "password of " + token.user())));
     }
 
     /** Fetches the wallet that an administrator has made with her token. */

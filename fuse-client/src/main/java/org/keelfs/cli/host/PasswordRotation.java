@@ -81,6 +81,12 @@ public final class PasswordRotation implements AutoCloseable {
      * faster, its password counts.
      */
     public static byte[] generate(Path file) throws IOException {
+        Path directory = file.resolveSibling("");
+        if (!Files.isDirectory(directory) || !Files.isWritable(directory)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "cannot make " + file + ": its directory is missing or not writable");
+        }
         Path draft = file.resolveSibling(".keelfs-password-" + ProcessHandle.current().pid());
         Files.deleteIfExists(draft);
         PasswordFile.generateIfMissing(draft);

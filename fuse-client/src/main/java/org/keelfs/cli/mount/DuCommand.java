@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -24,7 +25,7 @@ import picocli.CommandLine.Parameters;
         name = "du",
         description = {
             "Shows the size and the number of all files below directories, at once.",
-            "A path on a local mount is asked there. Any other is a path in the volume."
+            "If the first PATH is on a local mount, all are local paths. Otherwise, or with --dir, --config or --volume, all are paths in the volume."
         })
 public final class DuCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
@@ -52,16 +53,14 @@ public final class DuCommand implements Callable<Integer> {
                 && options.config == null
                 && options.volume == null
                 && isMounted(Path.of(paths.getFirst()))) {
-            paths.forEach(
-                    path ->
-                            rows.add(
-                                    Row.of(
-                                            path,
-                                            MountQuestions.ask(
-                                                    Path.of(path), MountQuotas.USAGE.toString()))));
+            for (String path : paths) {
+                rows.add(Row.of(path, askMount(Path.of(path))));
+            }
         } else {
             try (var session = options.open()) {
-                paths.forEach(path -> rows.add(Row.of(path, session.files().usage(path))));
+                for (String path : paths) {
+                    rows.add(Row.of(path, askVolume(session, path)));
+                }
             }
         }
         if (json) {
@@ -80,6 +79,19 @@ public final class DuCommand implements Callable<Integer> {
             return true;
         } catch (CliException _) {
             return false;
+        }
+    }
+
+    private static String askMount(Path path) throws IOException {
+        var _ = MountTable.mountOf(path.toRealPath());
+        return MountQuestions.ask(path, MountQuotas.USAGE.toString());
+    }
+
+    private static String askVolume(VolumeSession session, String path) throws Exception {
+        try {
+            return session.files().usage(path);
+        } catch (FsException e) {
+            throw VolumeFiles.naming(path, e);
         }
     }
 }

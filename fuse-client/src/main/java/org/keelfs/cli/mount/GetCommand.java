@@ -15,6 +15,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
@@ -40,6 +41,13 @@ public final class GetCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         try (var session = options.open()) {
+            copy(session);
+        }
+        return ExitCode.OK;
+    }
+
+    private void copy(VolumeSession session) throws Exception {
+        try {
             if (file.equals("-")) {
                 try (var out =
                         Channels.newChannel(new FileOutputStream(java.io.FileDescriptor.out))) {
@@ -48,8 +56,9 @@ public final class GetCommand implements Callable<Integer> {
             } else {
                 copy(session, Path.of(file).toAbsolutePath());
             }
+        } catch (FsException e) {
+            throw VolumeFiles.naming(name, e);
         }
-        return ExitCode.OK;
     }
 
     private void copy(VolumeSession session, WritableByteChannel out) throws Exception {

@@ -9,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
@@ -43,7 +44,11 @@ public final class PutCommand implements Callable<Integer> {
             if (path.size() == 2 && path.getFirst().equals(Name.of(BlockDevices.DIRECTORY))) {
                 session.devices().requireUnused(path.getLast().toString());
             }
-            session.files().write(name, from, mode(), progress::onCopied);
+            try {
+                session.files().write(name, from, mode(), progress::onCopied);
+            } catch (FsException e) {
+                throw VolumeFiles.naming(name, e);
+            }
         }
         return ExitCode.OK;
     }

@@ -5,7 +5,9 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ReadableByteChannel;
 import java.nio.channels.WritableByteChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.util.ArrayList;
+import java.util.EnumSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.SplittableRandom;
@@ -306,5 +308,15 @@ final class VolumeFiles {
             }
         }
         return names;
+    }
+
+    /** Adds the path to a refusal: the file system knows only inodes. */
+    static Exception naming(String path, FsException e) {
+        if (!EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.EDQUOT).contains(e.errno())) {
+            return e;
+        }
+        var named = new FileSystemException(path);
+        named.initCause(e);
+        return named;
     }
 }

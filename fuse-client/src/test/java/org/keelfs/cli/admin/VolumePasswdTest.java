@@ -187,4 +187,12 @@ final class VolumePasswdTest {
         volumes.put("v", VolumeInfo.newBuilder().setName("v").setOwner("alice").build());
         assertEquals(ExitCode.USAGE, passwd());
     }
+
+    @Test
+    void aNewFileNeedsItsDirectory() throws IOException {
+        assertEquals(
+                ExitCode.USAGE,
+                passwd("--new-password-file", directory.resolve("missing/v.pass").toString()));
+        assertOpens(file, "v");
+    }
 }

@@ -83,7 +83,9 @@ final class QuotaTest {
                         .contains(
                                 "the quota of directory /exact in volume main is 90 % full or more: 1.0 MiB of 1.0 MiB and 8 of 8 files"));
         var put = cluster.admin("put", cluster.mount().resolve("random").toString(), "/exact/put");
-        assertTrue(put.exitCode() != 0 && put.errors().contains("quota"), put.errors());
+        assertTrue(
+                put.exitCode() != 0 && put.errors().contains("/exact/put: the quota"),
+                put.errors());
         quota("remove /exact");
         run("exact", "cp ../random more");
     }
@@ -110,6 +112,8 @@ final class QuotaTest {
         chmod 700 inner; is "$(as 1001 getfattr -n system.keelfs.usage inner 2>&1)" "inner: system.keelfs.usage: Permission denied"
         """);
         String inner = cluster.mount(2).resolve("outer/inner").toString();
+        var mixed = cluster.keelfs("du", inner, "/proc");
+        assertTrue(mixed.errors().contains("/proc is not on a mount"), mixed::toString);
         assertTrue(cluster.keelfs("du", inner).orThrow().contains("2.0 MiB      1  " + inner));
         assertTrue(
                 cluster.admin("du", "--json", "/outer/inner")

@@ -159,6 +159,8 @@ final class LimitedMountTest {
       exec 3<&-; umount scratch; wait $!
       admin volume remove scratch --yes
       alice keelfs volume create diary --private --replicas 1 --password-file - <<<her-password >/dev/null
+      fails 'add --private' alice keelfs volume create other
+      fails 'only an administrator' alice keelfs quota list
       alice keelfs volume list
       alice keelfs volume remove diary --yes
       admin volume list

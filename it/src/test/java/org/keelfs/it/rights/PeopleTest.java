@@ -120,7 +120,7 @@ final class PeopleTest {
     """;
         assertEquals("hello\n", asAlice(cluster, script.formatted(token)).orThrow());
         assertEquals("70000 644\n", cluster.shell("stat -c '%u %a' alice/file", SHELL).orThrow());
-        assertRefused("permission denied", asAlice(cluster, "echo x | keelfs put - /file"));
+        assertRefused("/file: permission denied", asAlice(cluster, "echo x | keelfs put - /file"));
     }
 
     private void acceptsASecondVolume(Cluster cluster) {

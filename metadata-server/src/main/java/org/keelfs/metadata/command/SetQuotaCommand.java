@@ -129,7 +129,7 @@ public record SetQuotaCommand(SetQuotaRequest request) implements MetadataComman
             if (entry == null || entry.type() != FileType.DIRECTORY) {
                 throw new FsException(
                         entry == null ? Errno.ENOENT : Errno.ENOTDIR,
-                        "volume '%s' has no directory %s"
+                        "volume '%s' has no directory %s: give a path in the volume, without a mount point"
                                 .formatted(volume.name(), request.getDirectory()));
             }
             at = entry.inode();

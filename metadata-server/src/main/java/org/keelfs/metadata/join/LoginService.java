@@ -103,7 +103,8 @@ public final class LoginService {
                         || (repeated && isProofOf(login.getNewProof(), stored));
         if (row == null || !right || (row.tokenUntilMs() != 0 && row.tokenUntilMs() <= nowMs())) {
             throw new FsException(
-                    Errno.EACCES, "wrong name or password, or a token that is used or too old");
+                    Errno.EACCES,
+                    "wrong password, unknown user, or a token that is used or too old");
         }
         delays.onRight(login.getName(), from);
         return stored;
