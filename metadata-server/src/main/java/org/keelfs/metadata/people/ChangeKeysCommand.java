@@ -89,6 +89,15 @@ public record ChangeKeysCommand(
             throw new FsException(
                     Errno.ENOSPC, "the cluster has no room for another private volume");
         }
+        // Such a volume could store nothing, and any user could make the cluster unhealthy.
+        long nodes =
+                tables.nodes().stream().filter(node -> !node.gone() && !node.draining()).count();
+        if (wanted.getReplicas() > nodes) {
+            throw new FsException(
+                    Errno.EINVAL,
+                    "each replica needs a storage node, and the cluster has %d: lower --replicas"
+                            .formatted(nodes));
+        }
         var owner =
                 new VolumeOwner(
                         person.name(),

@@ -17,12 +17,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.LoginRow;
+import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.register.NonVoting;
 import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.tables.StoredTables;
@@ -113,6 +116,25 @@ final class ChangeKeysCommandTest {
 
     @BeforeEach
     void share() {
+        tables.putNode(
+                new NodeRow(
+                        new NodeId(1),
+                        new byte[16],
+                        "node1",
+                        "10.0.0.1",
+                        70,
+                        "r",
+                        false,
+                        0,
+                        0,
+                        0,
+                        NonVoting.since(0),
+                        List.of(),
+                        false,
+                        "",
+                        0,
+                        0,
+                        NodeRow.Comparison.NONE));
         change(alice, create("diary", ""));
         change(alice, set(0, "alice", "bob"));
     }
@@ -209,5 +231,13 @@ final class ChangeKeysCommandTest {
                                         1,
                                         Set.of(),
                                         "later")));
+    }
+
+    @Test
+    void eachReplicaNeedsANode() {
+        var request = create("wide", "another");
+        request.getCreateBuilder().setReplicas(2);
+        assertFails(Errno.EINVAL, () -> change(alice, request));
+        assertEquals(1, tables.volumes().size());
     }
 }
