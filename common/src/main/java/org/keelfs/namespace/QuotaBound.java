@@ -5,7 +5,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -14,7 +13,7 @@ import org.keelfs.model.InodeId;
 
 /**
  * The server's own bound, for clients that ignore quotas (DESIGN, "Quotas"). It lies above all that
- * honest mounts can add together. Confined to its driver.
+ * honest mounts can add together. Stateless.
  */
 public final class QuotaBound {
     /** A mount may have a full queue of commands when it hears of a new quota. */
@@ -23,10 +22,7 @@ public final class QuotaBound {
     /** A mount uses one answer for some levels of new directories. */
     private static final int DEPTH_MAX = 2 * QuotaSearch.DEPTH_MAX;
 
-    /**
-     * The most sessions that each volume had at a time. What a mount has added stays after its end.
-     */
-    private final Map<Integer, Long> sessionsMax = new TreeMap<>();
+    private QuotaBound() {}
 
     /**
      * Throws unless a file may get a new chunk that ends at this offset.
@@ -34,7 +30,7 @@ public final class QuotaBound {
      * @param file null while its creation is in the queue of its mount. EAGAIN then: the server
      *     does not know its quotas yet
      */
-    public void requireChunk(
+    public static void requireChunk(
             Tables tables, QuotaSearch search, int volume, @Nullable InodeRow file, long end) {
         if (!tables.usage().hasQuotas(volume)) {
             return;
@@ -53,21 +49,23 @@ public final class QuotaBound {
             long over = use.used().blocks() + more - start(use).blocks();
             FsException.require(
                     over <= 0
-                            || over <= sessions(tables, volume) * QuotaRow.MOUNT_ALLOWANCE.blocks(),
+                            || over
+                                    <= tables.usage().sessionsMax(volume)
+                                            * QuotaRow.MOUNT_ALLOWANCE.blocks(),
                     Errno.EDQUOT,
                     "the file is far above a quota");
         }
     }
 
     /** Marks the commands of a batch that would create an inode above the bound. */
-    public void screen(Tables tables, int volume, List<IssuedCommand> commands) {
+    public static void screen(Tables tables, int volume, List<IssuedCommand> commands) {
         if (commands.stream().allMatch(issued -> parentOfNew(issued) == null)
                 || !tables.usage().hasQuotas(volume)) {
             return;
         }
         QuotaSearch search = search(tables, volume);
         Map<InodeId, Optional<InodeRow>> parents = new LinkedHashMap<>();
-        long margin = -1;
+        long margin = tables.usage().sessionsMax(volume) * FILES_PER_SESSION;
         for (int i = 0; i < commands.size(); i++) {
             IssuedCommand issued = commands.get(i);
             InodeId parent = parentOfNew(issued);
@@ -82,10 +80,7 @@ public final class QuotaBound {
                             .orElse(issued.caller().gid());
             for (QuotaUse use : quotasOf(search, volume, parent, issued.caller().uid(), gid)) {
                 long over = use.used().files() - start(use).files();
-                margin =
-                        over > 0 && margin < 0
-                                ? sessions(tables, volume) * FILES_PER_SESSION
-                                : margin;
+
                 if (over > 0 && over >= margin) {
                     commands.set(i, issued.withRefusal(Errno.EDQUOT));
                 }
@@ -119,7 +114,14 @@ public final class QuotaBound {
         return use.quota().limit().max(use.quota().usedWhenSet());
     }
 
-    private long sessions(Tables tables, int volume) {
+    /**
+     * Call this when a volume gets a session or a quota. The margin never shrinks: what a mount has
+     * added stays after its end.
+     */
+    public static void countSessions(Tables tables, int volume) {
+        if (!tables.usage().hasQuotas(volume)) {
+            return;
+        }
         long open =
                 tables.sessions().stream()
                         .filter(
@@ -127,7 +129,9 @@ public final class QuotaBound {
                                         row.volume() == volume
                                                 && row.state() == SessionRow.State.OPEN)
                         .count();
-        return sessionsMax.merge(volume, open, Math::max);
+        if (open > tables.usage().sessionsMax(volume)) {
+            tables.usage().putSessionsMax(volume, open);
+        }
     }
 
     /** One search serves all chunks or commands of a call. */

@@ -37,4 +37,9 @@ public interface UsageTables {
     void putQuota(QuotaRow row);
 
     void deleteQuota(QuotaAccount account);
+
+    /** The most open sessions that {@link QuotaBound#countSessions} has found in a volume. */
+    long sessionsMax(int volume);
+
+    void putSessionsMax(int volume, long sessions);
 }

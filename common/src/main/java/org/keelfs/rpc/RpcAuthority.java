@@ -53,7 +53,7 @@ public interface RpcAuthority {
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
                         case VOLUME_PASSWD -> role == Role.ADMIN;
                         case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
-                        case ROOM -> role.opensSessions();
+                        case ROOM, QUOTA_TURN -> role.opensSessions();
                         case SET_QUOTA, LIST_QUOTAS -> role == Role.ADMIN;
                         case QUOTA_NOTICE -> false;
                         case FIND_LEADER -> true;

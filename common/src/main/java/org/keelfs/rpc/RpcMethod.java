@@ -109,6 +109,8 @@ public enum RpcMethod {
     SET_QUOTA(192),
     /** Admin: ListQuotasRequest, ListQuotasReply. */
     LIST_QUOTAS(193),
+    /** QuotaTurnRequest, QuotaTurnReply. */
+    QUOTA_TURN(194),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

@@ -19,6 +19,7 @@ import org.keelfs.base.Invariant;
  *                               CLUSTER 30 user, 31 user, 32 group, 33 id:4, 34 host
  *                               CLUSTER 35 name / volume, 36 user / volume, 37, 38
  *                               CLUSTER 60 volume in decimal / user
+ *                               CLUSTER 65 to 67 volume:4 kind:1 id:8, 68 volume:4
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
  * </pre>
@@ -56,6 +57,7 @@ final class Keys {
 
     static final byte QUOTA = 66;
     static final byte CARRY = 67;
+    static final byte SESSIONS_MAX = 68;
 
     private Keys() {}
 

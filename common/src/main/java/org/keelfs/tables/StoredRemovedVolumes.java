@@ -23,7 +23,9 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
      * Kinds of the family CLUSTER whose key begins with the id of the volume, in the order of their
      * deletion.
      */
-    private static final byte[] BY_ID = {Keys.QUOTA, Keys.CARRY, Keys.USAGE, Keys.REMOVED_VOLUME};
+    private static final byte[] BY_ID = {
+        Keys.QUOTA, Keys.CARRY, Keys.USAGE, Keys.SESSIONS_MAX, Keys.REMOVED_VOLUME
+    };
 
     private static final byte[] ALL = {Keys.REMOVED_VOLUME};
 

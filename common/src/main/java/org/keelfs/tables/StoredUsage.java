@@ -176,4 +176,15 @@ record StoredUsage(KeySpace keys) implements UsageTables {
             keys.delete(Family.CLUSTER, keyOf(Keys.QUOTA, account));
         }
     }
+
+    @Override
+    public long sessionsMax(int volume) {
+        byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.SESSIONS_MAX, volume));
+        return value == null ? 0 : Keys.longAt(value, 0);
+    }
+
+    @Override
+    public void putSessionsMax(int volume, long sessions) {
+        keys.put(Family.CLUSTER, Keys.of(Keys.SESSIONS_MAX, volume), Keys.of(sessions));
+    }
 }

@@ -68,7 +68,7 @@ public final class LayoutTable<R extends ChunkRequest> {
     private final LayoutRules rules;
     private final LongSupplier epochs;
     private final Placer placer;
-    private final QuotaBound bound = new QuotaBound();
+
     private final Map<ChunkId, Sealing> sealings = BoundedMap.fifo(SEALINGS_MAX);
 
     /** The latest chunks that writers have handed over. All others need a fresh epoch. */
@@ -194,7 +194,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         boolean sealerLives = row != null && sealing != null && lives(row, sealing);
         LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
         if (inFile && (decision == LayoutDecision.CREATE || decision == LayoutDecision.COPY)) {
-            bound.requireChunk(
+            QuotaBound.requireChunk(
                     tables,
                     quotas,
                     request.volume,

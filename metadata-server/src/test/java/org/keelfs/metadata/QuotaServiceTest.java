@@ -33,6 +33,8 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.Role;
 import org.keelfs.tables.StoredTables;
 import org.keelfs.wire.proto.MetadataProto;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
+import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
@@ -244,5 +246,28 @@ final class QuotaServiceTest {
         var below = new SetQuotaCommand(on("/sub").setVolume("hers").setFiles(9).build());
         assertEquals(
                 Errno.EINVAL, assertThrows(FsException.class, () -> below.apply(tables)).errno());
+    }
+
+    /** Three busy mounts may have added 512 MiB too much. */
+    @Test
+    void theMarginOfEndedMountsOutlivesARestart() throws IOException {
+        long file = mount.create(mount.root, "image").getInode().getInode();
+        assertEquals(0, set(on("/").setSize(1 << 20)));
+        for (TestServer.Mount other : List.of(server.mount("second"), server.mount("third"))) {
+            var _ =
+                    other.ask(
+                            RpcMethod.CLOSE_SESSION,
+                            CloseSessionRequest.newBuilder().setSession(other.session).build(),
+                            CloseSessionReply.parser());
+        }
+        var size = RawCommands.writeBack(file);
+        size.getWriteBackBuilder().setSize(512 << 20);
+        assertEquals(0, RawCommands.errno(mount, size));
+        server.restart();
+        server.registerNodes(3);
+        mount.reconnect();
+        assertTrue(mount.reclaim(file));
+        var _ = mount.renew(true);
+        assertEquals(0, mount.layout(file, 0, true, 0).getErrno());
     }
 }

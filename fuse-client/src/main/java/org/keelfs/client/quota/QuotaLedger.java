@@ -150,6 +150,11 @@ final class QuotaLedger {
                 || since.files() >= ALLOWANCE.files() / 2;
     }
 
+    /** Whether one call adds more than half of an allowance. */
+    static boolean isLarge(Usage amount) {
+        return amount.blocks() > ALLOWANCE.blocks() / 2 || amount.files() > ALLOWANCE.files() / 2;
+    }
+
     synchronized void onWanted(Usage amount) {
         grown = grown.plus(amount);
     }

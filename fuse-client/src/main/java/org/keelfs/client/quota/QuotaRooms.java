@@ -2,7 +2,10 @@ package org.keelfs.client.quota;
 
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -15,6 +18,8 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.QuotaAccount;
 import org.keelfs.namespace.Usage;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
 import org.slf4j.Logger;
@@ -32,6 +37,14 @@ final class QuotaRooms {
      * ledger decides as it is.
      */
     private static final int ROUNDS_MAX = 8;
+
+    /**
+     * A changed client can take every turn. So a call goes on without one after this time, three
+     * turns of dead mounts.
+     */
+    private static final long TURN_WAIT_NS = TimeUnit.SECONDS.toNanos(30);
+
+    private static final long TURN_PAUSE_NS = TimeUnit.MILLISECONDS.toNanos(20);
 
     final QuotaLedger ledger = new QuotaLedger();
     private final MetadataSession session;
@@ -112,6 +125,61 @@ final class QuotaRooms {
     /** Reserves the amount, or throws EDQUOT. */
     Reservation reserve(Call call, Search search, Usage amount) {
         ledger.onWanted(amount);
+        if (!QuotaLedger.isLarge(amount) || search.rooms(false).isEmpty()) {
+            return fromLedger(call, search, amount);
+        }
+        call.beforeWait();
+        long turn = awaitTurn();
+        try {
+            var _ = search.rooms(true);
+            Reservation room = fromLedger(call, search, amount);
+            return new Reservation(
+                    used -> {
+                        room.end(used);
+                        endTurn(turn);
+                    });
+        } catch (RuntimeException e) {
+            endTurn(turn);
+            throw e;
+        }
+    }
+
+    /** No allowance covers a large call. So the large calls of all mounts take turns. */
+    private long awaitTurn() {
+        long turn = ThreadLocalRandom.current().nextLong();
+        long deadlineNs = System.nanoTime() + TURN_WAIT_NS;
+        while (!askForTurn(turn, false) && System.nanoTime() - deadlineNs < 0) {
+            LockSupport.parkNanos(TURN_PAUSE_NS);
+        }
+        return turn;
+    }
+
+    /** The server counts the call before the next turn begins. */
+    private void endTurn(long turn) {
+        if (session.isClosed()) {
+            return;
+        }
+        session.execute(
+                () -> {
+                    try {
+                        send(true, false);
+                        boolean _ = askForTurn(turn, true);
+                    } catch (FsException e) {
+                        LOG.debug("The turn ends by its time: {}", e.getMessage());
+                    }
+                });
+    }
+
+    private boolean askForTurn(long turn, boolean ends) {
+        var request = QuotaTurnRequest.newBuilder().setCall(turn).setEnds(ends);
+        return session.call(
+                        RpcMethod.QUOTA_TURN,
+                        id -> request.setSession(id).build(),
+                        QuotaTurnReply.parser())
+                .getGranted();
+    }
+
+    private Reservation fromLedger(Call call, Search search, Usage amount) {
         boolean hasFreed = false;
         for (int round = 0; ; round++) {
             List<Room> rooms = search.rooms(round > 0);

@@ -190,4 +190,21 @@ final class QuotaTest {
         refused truncate -s 1M in/f
         """);
     }
+
+    @Test
+    void twoLargeCallsAtOnceDoNotBothPass() {
+        run("large", "mkdir a b; touch a/f b/f");
+        quota("set /large --size 10G");
+        run(
+                "large",
+                """
+        for round in $(seq 10); do
+          perl -e 'pipe R, W; for $path (@ARGV) { fork and next; open F, "+<", $path or die; truncate F, 1; close W; <R>;
+                     exit !(truncate F, 6 << 30 or $!{EDQUOT}) }
+                   close W; wait, $? and die for @ARGV' a/f "$B/b/f"
+          is $(($(stat -c %s ?/f | paste -sd+))) $(((6 << 30) + 1))
+          truncate -s 0 a/f b/f; sync a/f b/f
+        done
+        """);
+    }
 }

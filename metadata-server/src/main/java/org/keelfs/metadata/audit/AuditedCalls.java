@@ -57,6 +57,7 @@ public final class AuditedCalls {
                     RpcMethod.SEALED,
                     RpcMethod.STATFS,
                     RpcMethod.ROOM,
+                    RpcMethod.QUOTA_TURN,
                     RpcMethod.LIST_QUOTAS,
                     RpcMethod.LOCK,
                     RpcMethod.EXPLAIN,

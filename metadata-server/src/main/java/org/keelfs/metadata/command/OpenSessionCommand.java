@@ -7,6 +7,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodePool;
+import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
@@ -44,6 +45,7 @@ public record OpenSessionCommand(
                                 leaseTermMs,
                                 rights);
                 tables.putSession(session);
+                QuotaBound.countSessions(tables, row.id());
                 return new NewSession(session, row);
             }
         }

@@ -11,6 +11,7 @@ import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GroupRow;
 import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.QuotaAccount;
+import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.QuotaRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.Usage;
@@ -42,6 +43,7 @@ public record SetQuotaCommand(SetQuotaRequest request) implements MetadataComman
                     Errno.ENOSPC,
                     "a cluster has up to " + QuotaRow.COUNT_MAX + " quotas");
             usage.putQuota(new QuotaRow(account, limit(), usage.sum(account).capped()));
+            QuotaBound.countSessions(tables, account.volume());
         }
         return account.volume();
     }

@@ -13,6 +13,7 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Modes;
 import org.keelfs.namespace.QuotaAccount;
@@ -27,6 +28,8 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.wire.QuotaCodec;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeRequest;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnReply;
+import org.keelfs.wire.proto.QuotaProto.QuotaTurnRequest;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 import org.keelfs.wire.proto.QuotaProto.RoomRequest;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
@@ -51,6 +54,20 @@ public record QuotaService(
     public void addTo(RpcRoutes routes) {
         routes.add(RpcMethod.ROOM, RoomRequest.parser(), this::room);
         routes.add(RpcMethod.SET_QUOTA, SetQuotaRequest.parser(), this::set);
+        var turns = new QuotaTurns();
+        routes.add(
+                RpcMethod.QUOTA_TURN,
+                QuotaTurnRequest.parser(),
+                (rpc, request) -> turn(rpc, request, turns));
+    }
+
+    private void turn(RpcRequest rpc, QuotaTurnRequest request, QuotaTurns turns) {
+        Session session = sessionService.require(rpc, request.getSession());
+        // A reader adds nothing, and must not hold up the writers.
+        boolean granted =
+                session.rights().role() == VolumeRole.READER
+                        || turns.onRequest(session.volume(), request, context.clock().nanoTime());
+        rpc.reply(QuotaTurnReply.newBuilder().setGranted(granted).build());
     }
 
     private void room(RpcRequest rpc, RoomRequest request) {

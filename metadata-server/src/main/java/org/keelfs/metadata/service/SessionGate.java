@@ -39,7 +39,6 @@ public final class SessionGate {
     private final MetadataLog log;
     private final LeaseDriver leases;
     private final AuditSink audit;
-    private final QuotaBound bound = new QuotaBound();
 
     public SessionGate(MetadataLog log, LeaseDriver leases, AuditSink audit) {
         this.log = log;
@@ -133,7 +132,7 @@ public final class SessionGate {
         var _ =
                 log.read(
                         tables -> {
-                            bound.screen(tables, session.volume(), commands);
+                            QuotaBound.screen(tables, session.volume(), commands);
                             return commands;
                         });
     }
