@@ -13,8 +13,8 @@ public record QuotaRow(QuotaAccount account, Usage limit, Usage usedWhenSet) {
     public static final int COUNT_MAX = 10_000;
 
     /**
-     * What a mount may add under a quota before the server has counted it: 256 MiB, and a full
-     * queue of commands.
+     * The usage that a mount may add under a quota before the server has counted it: 256 MiB, and a
+     * full queue of commands.
      */
     public static final Usage MOUNT_ALLOWANCE =
             new Usage((256 << 20) / Usage.BLOCK_BYTES, CommandQueue.COMMANDS_MAX);

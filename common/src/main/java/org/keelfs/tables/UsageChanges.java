@@ -172,7 +172,7 @@ final class UsageChanges {
     }
 
     /**
-     * Nobody refuses the removal of a name, but its file may then count under another quota. The
+     * The removal of a name always succeeds, but its file may then count under another quota. The
      * server's bound must not refuse the bytes that mounts have accepted there.
      */
     private void liftBound(QuotaAccount directory, Usage movedIn) {

@@ -5,7 +5,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.QuotaProto.QuotaNoticeReply;
 
-/** What the metadata server has last told about its disk and about quotas. Thread-safe. */
+/** The metadata server's last report on its disk and on quotas. Thread-safe. */
 public final class ServerNews {
     private volatile boolean diskFull;
     private volatile boolean hasQuotas;

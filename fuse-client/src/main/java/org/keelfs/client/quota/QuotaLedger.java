@@ -16,8 +16,8 @@ import org.keelfs.wire.proto.QuotaProto.QuotaValue;
 import org.keelfs.wire.proto.QuotaProto.RoomReply;
 
 /**
- * What the server has told this mount about quotas, and what the mount has added since (DESIGN,
- * "Quotas"). No I/O. Guarded by itself.
+ * The server's last answers about quotas, and this mount's additions since (DESIGN, "Quotas"). No
+ * I/O. Guarded by itself.
  *
  * <p>The ledger never takes anything off for a removal, and may count an addition twice. So it
  * never shows more room than this mount has left. The figure is exact when the mount has sent
