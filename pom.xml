@@ -30,6 +30,7 @@
     <bouncycastle.version>1.84</bouncycastle.version>
     <caffeine.version>3.2.4</caffeine.version>
     <conscrypt.version>2.9.0</conscrypt.version>
+    <lz4.version>1.14.1</lz4.version>
     <errorprone.version>2.50.0</errorprone.version>
     <google-java-format.version>1.34.1</google-java-format.version>
     <jackson.version>2.22.2</jackson.version>
@@ -202,6 +203,11 @@
         <groupId>com.github.ben-manes.caffeine</groupId>
         <artifactId>caffeine</artifactId>
         <version>${caffeine.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>at.yawk.lz4</groupId>
+        <artifactId>lz4-java</artifactId>
+        <version>${lz4.version}</version>
       </dependency>
       <dependency>
         <groupId>com.github.jnr</groupId>

@@ -21,7 +21,7 @@ final class AesGcm {
      * BoringSSL's AES-GCM, which is fast from the first sector on. The JDK's is ten times slower
      * until C2 has compiled it. Null if BoringSSL cannot be loaded: the JDK's is used then.
      */
-    private static final @Nullable Provider NATIVE =
+    static final @Nullable Provider NATIVE =
             Conscrypt.isAvailable() ? Conscrypt.newProvider() : null;
 
     private static final SecureRandom RANDOM = new SecureRandom();

@@ -68,6 +68,17 @@ public final class MasterKey {
         return generation == 0 ? new byte[0] : generations.get(generation - 1);
     }
 
+    /**
+     * The HMAC of a hash of contents, under the newest generation, 32 bytes. Servers see which
+     * chunks are equal, and cannot test a guess of their contents.
+     */
+    public byte[] fingerprint(byte[] hash) {
+        return Hkdf.derive(
+                Hkdf.derive(salt(generation()), bytes, Labels.of("keelfs fingerprint")),
+                hash,
+                new byte[0]);
+    }
+
     /** Draws the key of a new chunk. */
     public ChunkKey newChunkKey() {
         return new ChunkKey(AesGcm.random(ChunkKey.BYTES), this);

@@ -3,6 +3,7 @@ package org.keelfs.namespace;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.register.Digest;
@@ -35,6 +36,7 @@ import org.keelfs.register.Hint;
  *     copy holds a reference of it
  * @param copies copies of this chunk that are not recorded OPEN. They begin with what the chunk's
  *     nodes have, so its replica set stays
+ * @param pack not 0: the replicas lie over this pack, which has the sectors without a timestamp
  */
 public record ChunkRow(
         ChunkId id,
@@ -53,7 +55,8 @@ public record ChunkRow(
         boolean exposed,
         long frozenEpoch,
         @Nullable ChunkId origin,
-        int copies) {
+        int copies,
+        long pack) {
     /** The {@link #lastWriter} of a SHARED epoch (R8): any session may write. */
     public static final long SHARED = -1;
 
@@ -83,7 +86,37 @@ public record ChunkRow(
                 false,
                 0,
                 null,
+                0,
                 0);
+    }
+
+    /** A new, empty chunk over a pack, with the pack's key. Its writer has to seal it. */
+    public static ChunkRow over(
+            PackRow pack,
+            ChunkId id,
+            ChunkPosition at,
+            long epoch,
+            ReplicaSet replicas,
+            long writer) {
+        return new ChunkRow(
+                id,
+                at.inode(),
+                at.index(),
+                epoch,
+                false,
+                epoch,
+                id.value(),
+                pack.form().wrappedKey(),
+                replicas,
+                epoch,
+                1,
+                null,
+                writer,
+                false,
+                0,
+                null,
+                0,
+                pack.id());
     }
 
     /** The chunk in a fresh epoch: not open. */
@@ -211,7 +244,8 @@ public record ChunkRow(
                 false,
                 0,
                 id,
-                0);
+                0,
+                pack);
     }
 
     private ChunkRow at(
@@ -238,7 +272,8 @@ public record ChunkRow(
                 exposed,
                 frozenIn,
                 from,
-                copyCount);
+                copyCount,
+                pack);
     }
 
     private ChunkRow with(
@@ -267,6 +302,7 @@ public record ChunkRow(
                 newExposed,
                 frozenEpoch,
                 origin,
-                copies);
+                copies,
+                pack);
     }
 }

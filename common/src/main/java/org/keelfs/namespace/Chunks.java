@@ -18,13 +18,41 @@ public final class Chunks {
 
     /** Puts a new chunk in its place. An unfinished removal may have left another chunk there. */
     public static void add(NamespaceTables tables, ChunkRow chunk) {
-        ChunkMapEntry left = tables.mapEntryAt(chunk.inode(), chunk.index());
-        if (left != null && tables.chunkAt(chunk.inode(), chunk.index()) == null) {
-            dropMapEntry(tables, chunk.inode(), left);
-        }
+        fill(tables, chunk.inode(), chunk.index(), chunk.id());
         tables.putChunk(chunk);
-        tables.putChunkAt(chunk.inode(), chunk.index(), chunk.id());
         tables.addTo(Counter.LIVE_CHUNKS, 1);
+        if (chunk.pack() != 0) {
+            Packs.retain(tables, chunk.pack());
+        }
+    }
+
+    /** The same for a new packed chunk. */
+    public static void add(NamespaceTables tables, PackedChunkRow packed) {
+        Packs.add(tables, packed);
+        fill(tables, packed.inode(), packed.index(), packed.id());
+    }
+
+    /** Puts a new chunk in the position of a packed one, over the same pack. */
+    public static void addOver(NamespaceTables tables, PackedChunkRow packed, ChunkRow chunk) {
+        add(tables, chunk);
+        Packs.release(tables, packed);
+    }
+
+    private static void fill(NamespaceTables tables, InodeId inode, long index, ChunkId id) {
+        ChunkMapEntry left = tables.mapEntryAt(inode, index);
+        if (left != null && tables.chunkAt(inode, index) == null) {
+            dropMapEntry(tables, inode, left);
+        }
+        tables.putChunkAt(inode, index, id);
+    }
+
+    /** Adds a reference for a clone. */
+    static void retain(NamespaceTables tables, ChunkId id) {
+        if (tables.packs().packed(id) instanceof PackedChunkRow packed) {
+            tables.packs().putPacked(packed.withReferences(packed.references() + 1));
+        } else {
+            tables.putChunk(chunkOrThrow(tables, id).frozen());
+        }
     }
 
     static void dropMapEntry(NamespaceTables tables, InodeId inode, ChunkMapEntry position) {
@@ -37,10 +65,23 @@ public final class Chunks {
      * copies.
      */
     static void release(NamespaceTables tables, ChunkId id) {
-        ChunkRow chunk = chunkOrThrow(tables, id);
+        ChunkRow found = tables.chunk(id);
+        if (found == null && tables.packs().packed(id) instanceof PackedChunkRow packed) {
+            Packs.release(tables, packed);
+            return;
+        }
+        ChunkRow chunk = found == null ? chunkOrThrow(tables, id) : found;
         if (chunk.references() > 1) {
             tables.putChunk(chunk.withReferences(chunk.references() - 1));
-            return;
+        } else {
+            remove(tables, chunk);
+        }
+    }
+
+    /** Deletes the row, and makes its replicas garbage. */
+    static void remove(NamespaceTables tables, ChunkRow chunk) {
+        if (chunk.pack() != 0) {
+            Packs.release(tables, chunk.pack());
         }
         tables.deleteChunk(chunk.id());
         tables.putGarbage(

@@ -63,7 +63,9 @@ public record CloneCommand(
         }
         for (int i = 0; i < count; i++) {
             ChunkId chunk = tables.chunkAt(source, sourceChunk + i);
-            if (chunk != null && !isCloneable(Chunks.chunkOrThrow(tables, chunk))) {
+            if (chunk != null
+                    && tables.packs().packed(chunk) == null
+                    && !isCloneable(Chunks.chunkOrThrow(tables, chunk))) {
                 throw new FsException(Errno.EAGAIN, chunk + " is not sealed for readers");
             }
         }
@@ -123,7 +125,7 @@ public record CloneCommand(
     private void replace(NamespaceTables tables, long index, @Nullable ChunkId chunk) {
         ChunkMapEntry old = tables.mapEntryAt(target, index);
         if (chunk != null) {
-            tables.putChunk(Chunks.chunkOrThrow(tables, chunk).frozen());
+            Chunks.retain(tables, chunk);
         }
         if (old != null) {
             Chunks.dropMapEntry(tables, target, old);

@@ -96,6 +96,8 @@ public interface NamespaceTables {
 
     void putGarbage(GarbageRow row);
 
+    PackTables packs();
+
     // ---- pins: sessions that keep an inode alive
     boolean isPinned(InodeId inode, SessionId session);
 

@@ -111,6 +111,12 @@ public enum RpcMethod {
     LIST_QUOTAS(193),
     /** QuotaTurnRequest, QuotaTurnReply. */
     QUOTA_TURN(194),
+    /** OpenPackRequest, PackGrant. */
+    OPEN_PACK(220),
+    /** BeginPackRequest, PackGrant. */
+    BEGIN_PACK(221),
+    /** CommitPackRequest, CommitPackReply. */
+    COMMIT_PACK(222),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

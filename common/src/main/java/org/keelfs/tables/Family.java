@@ -17,7 +17,8 @@ public enum Family {
     CLUSTER,
     REMOVAL,
     LINK,
-    AUDIT;
+    AUDIT,
+    PACK;
 
     public byte[] columnFamilyName() {
         return name().toLowerCase(java.util.Locale.ROOT).getBytes(StandardCharsets.US_ASCII);

@@ -22,6 +22,7 @@ import org.keelfs.base.Invariant;
  *                               CLUSTER 65 to 67 volume:4 kind:1 id:8, 68 volume:4
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
+ * PACK 1 pack:8, 2 chunk:8, 3 fragment:8, 4 volume:4 fingerprint:32, 5
  * </pre>
  */
 final class Keys {

@@ -186,7 +186,8 @@ final class RowMessages {
                         .setLastWriter(row.lastWriter())
                         .setExposed(row.exposed())
                         .setFrozenEpoch(row.frozenEpoch())
-                        .setCopies(row.copies());
+                        .setCopies(row.copies())
+                        .setPack(row.pack());
         row.replicas().nodes().forEach(node -> out.addReplicas(node.value()));
         Hint hint = row.hint();
         if (hint != null) {
@@ -222,7 +223,8 @@ final class RowMessages {
                 in.getExposed(),
                 in.getFrozenEpoch(),
                 in.hasOrigin() ? new ChunkId(in.getOrigin()) : null,
-                in.getCopies());
+                in.getCopies(),
+                in.getPack());
     }
 
     private static Hint hint(Rows.Chunk.Hint in) {

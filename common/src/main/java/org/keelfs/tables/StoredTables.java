@@ -21,6 +21,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkRow;
 import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.PackTables;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RemovedVolumeRow;
@@ -430,6 +431,11 @@ public final class StoredTables implements Tables {
     @Override
     public PeopleTables people() {
         return new StoredPeople(keys);
+    }
+
+    @Override
+    public PackTables packs() {
+        return new StoredPacks(keys);
     }
 
     @Override

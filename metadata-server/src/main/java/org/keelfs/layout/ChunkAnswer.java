@@ -3,6 +3,7 @@ package org.keelfs.layout;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.register.Hint;
 import org.keelfs.register.WholeChunk;
 
@@ -14,13 +15,28 @@ import org.keelfs.register.WholeChunk;
  *     reads as zeros
  * @param hint for the session that is to seal the chunk in this epoch; null where there is none
  * @param before for a writer that goes on in the epoch of the last one; null where there is none
+ * @param packed in the place of {@code chunk}: a chunk without replicas
  */
 public record ChunkAnswer(
         @Nullable Errno refusal,
         @Nullable ChunkRow chunk,
         @Nullable Hint hint,
-        @Nullable WholeChunk before) {
+        @Nullable WholeChunk before,
+        @Nullable PackedChunkRow packed) {
     static final ChunkAnswer ABSENT = new ChunkAnswer(null, null, null, null);
+
+    /** An answer that is no packed chunk. */
+    public ChunkAnswer(
+            @Nullable Errno refusal,
+            @Nullable ChunkRow chunk,
+            @Nullable Hint hint,
+            @Nullable WholeChunk before) {
+        this(refusal, chunk, hint, before, null);
+    }
+
+    static ChunkAnswer of(PackedChunkRow packed) {
+        return new ChunkAnswer(null, null, null, null, packed);
+    }
 
     static ChunkAnswer refused(Errno why) {
         return new ChunkAnswer(why, null, null, null);

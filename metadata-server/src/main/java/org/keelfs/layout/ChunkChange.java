@@ -2,6 +2,7 @@ package org.keelfs.layout;
 
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.ReplicaSet;
@@ -15,6 +16,8 @@ import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackedChunkRow;
+import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Tables;
 import org.keelfs.register.WholeChunk;
 
@@ -86,6 +89,38 @@ public sealed interface ChunkChange {
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = origin.copy(id, inode, index, created, epoch, writer);
             Copies.put(tables, row);
+            beforeWrites(tables, file, row);
+            return row;
+        }
+    }
+
+    /**
+     * Replaces a packed chunk of a file with an empty chunk over its pack.
+     *
+     * @param epoch its first epoch, in which it is to be sealed
+     * @param writer holder of WRITE, or {@link ChunkRow#SHARED}
+     */
+    record OverPack(ChunkPosition at, ChunkId packed, long epoch, long writer, ReplicaSet replicas)
+            implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            InodeRow file = tables.inode(at.inode());
+            PackedChunkRow below = tables.packs().packed(packed);
+            if (file == null
+                    || below == null
+                    || !packed.equals(tables.chunkAt(at.inode(), at.index()))) {
+                return null;
+            }
+            var id = new ChunkId(tables.draw(Counter.CHUNK));
+            ChunkRow row =
+                    ChunkRow.over(
+                            Packs.packOrThrow(tables, below.pack()),
+                            id,
+                            at,
+                            epoch,
+                            replicas,
+                            writer);
+            Chunks.addOver(tables, below, row);
             beforeWrites(tables, file, row);
             return row;
         }
@@ -319,7 +354,7 @@ public sealed interface ChunkChange {
     }
 
     /** The writer may store bytes up to the end of the chunk before it tells a size. */
-    private static void raiseTrimBound(Tables tables, InodeRow file, long index) {
+    static void raiseTrimBound(Tables tables, InodeRow file, long index) {
         long end = FileSize.chunkEnd(index, Chunks.chunkBytes(tables, file));
         if (file.trimBound() < end && file.attributes().size() < end) {
             var _ = InodeEdit.of(file).trimBound(end).putUnseen(tables);

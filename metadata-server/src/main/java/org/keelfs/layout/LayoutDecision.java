@@ -8,6 +8,10 @@ public enum LayoutDecision {
     CREATE,
     /** Copy the frozen chunk. The session seals the copy in a fresh epoch. */
     COPY,
+    /** The chunk has no replicas: the session reads its pack. */
+    PACKED,
+    /** Create an empty chunk over the pack of a packed one. The session seals it. */
+    OVERLAY,
     /** OPEN in its current epoch, which this session may use. */
     GO_ON,
     /** OPEN in its current epoch, and this session is its writer from now on. */
@@ -19,5 +23,10 @@ public enum LayoutDecision {
     /** Another session seals. */
     WAIT,
     /** The session does not hold the necessary lease. */
-    NO_LEASE
+    NO_LEASE;
+
+    /** Whether the position gets a new chunk. */
+    boolean makesChunk() {
+        return this == CREATE || this == COPY || this == OVERLAY;
+    }
 }

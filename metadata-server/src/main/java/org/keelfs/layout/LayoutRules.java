@@ -5,6 +5,7 @@ import org.keelfs.layout.ChunkWant.Use;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.SessionId;
+import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.WholeChunk;
 
@@ -126,6 +127,26 @@ public class LayoutRules {
     }
 
     /**
+     * Whether the next writer needs a fresh epoch after this answer. The capability of a limited
+     * session must read no later bytes. The commit of a pack relies on the epoch that its packer
+     * has read.
+     */
+    protected boolean endsWrites(Ask ask, SessionRights rights) {
+        return rights.isLimited() || ask.want().use() == Use.FREEZE;
+    }
+
+    /** Decides for a packed chunk. It has no epochs, and is frozen for ever. */
+    public LayoutDecision decidePacked(Ask ask) {
+        boolean leased =
+                ask.isShared()
+                        || (ask.changes() ? ask.isWriter() : ask.lease().mode() != LeaseMode.NONE);
+        if (!leased) {
+            return LayoutDecision.NO_LEASE;
+        }
+        return ask.changes() ? LayoutDecision.OVERLAY : LayoutDecision.PACKED;
+    }
+
+    /**
      * R8: all hosts of a shared device join one SHARED epoch. No later epoch tells a host that an
      * absent or frozen chunk was replaced, so such an answer is good for one read only.
      */
@@ -162,10 +183,7 @@ public class LayoutRules {
      * bytes, or take a snapshot, and would not notice the writes of a SHARED epoch.
      */
     public boolean needsRecall(Ask ask, LayoutDecision decision) {
-        return ask.isShared()
-                && (decision == LayoutDecision.CREATE
-                        || decision == LayoutDecision.COPY
-                        || decision == LayoutDecision.FRESH);
+        return ask.isShared() && (decision.makesChunk() || decision == LayoutDecision.FRESH);
     }
 
     /**

@@ -27,6 +27,7 @@ import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.QuotaBound;
 import org.keelfs.namespace.QuotaSearch;
 import org.keelfs.namespace.Reach;
@@ -192,8 +193,12 @@ public final class LayoutTable<R extends ChunkRequest> {
                         id == null ? null : handedOver.get(id),
                         leases.lastEviction());
         boolean sealerLives = row != null && sealing != null && lives(row, sealing);
-        LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
-        if (inFile && (decision == LayoutDecision.CREATE || decision == LayoutDecision.COPY)) {
+        PackedChunkRow packed = id == null || row != null ? null : tables.packs().packed(id);
+        LayoutDecision decision =
+                packed == null
+                        ? rules.decide(row, ask, sealing, sealerLives, nowNs)
+                        : rules.decidePacked(ask);
+        if (inFile && decision.makesChunk()) {
             QuotaBound.requireChunk(
                     tables,
                     quotas,
@@ -205,7 +210,23 @@ public final class LayoutTable<R extends ChunkRequest> {
             request.toRecall.add(want.inode());
             return null;
         }
-        return carryOut(request, i, ask, row, decision, volume);
+        return packed == null
+                ? carryOut(request, i, ask, row, decision, volume)
+                : switch (decision) {
+                    case PACKED -> ChunkAnswer.of(packed);
+                    case OVERLAY -> later(request, i, overlay(ask, packed, volume));
+                    default -> ChunkAnswer.refused(Errno.ENOLCK);
+                };
+    }
+
+    private Pending overlay(LayoutRules.Ask ask, PackedChunkRow packed, VolumeRow volume) {
+        long epoch = epochs.getAsLong();
+        ReplicaSet replicas = placer.position(volume.replicas(), epoch);
+        return new Pending(
+                new ChunkChange.OverPack(
+                        positionOf(ask.want()), packed.id(), epoch, writer(null, ask), replicas),
+                null,
+                null);
     }
 
     /**
@@ -258,8 +279,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                 default -> ChunkAnswer.refused(Errno.ENOLCK);
             };
         }
-        if (request.rights.isLimited() && decision != LayoutDecision.TAKE_OVER) {
-            // The next writer needs a fresh epoch, so that this capability reads no later bytes.
+        if (decision != LayoutDecision.TAKE_OVER && rules.endsWrites(ask, request.rights)) {
             handedOver.remove(row.id());
         }
         Sealing sealing = sealings.get(row.id());

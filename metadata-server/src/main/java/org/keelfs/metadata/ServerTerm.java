@@ -49,6 +49,7 @@ import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
+import org.keelfs.metadata.pack.Packing;
 import org.keelfs.metadata.people.PeopleService;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.Blockers;
@@ -58,6 +59,7 @@ import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NodeOrders;
 import org.keelfs.metadata.service.NodeService;
+import org.keelfs.metadata.service.PackService;
 import org.keelfs.metadata.service.QuotaLists;
 import org.keelfs.metadata.service.QuotaService;
 import org.keelfs.metadata.service.ReadService;
@@ -251,7 +253,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
         Healer healer = healer(base, nodes, links, layouts, issuer);
-        var garbage = garbage(base, nodes, epochs, fencer, healer);
+        var packing = new Packing(context, epochs, nodes, table, issuer);
+        var garbage = garbage(base, nodes, epochs, fencer, healer, packing);
         var gate = new SessionGate(log, leases, audit);
         var submits =
                 new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
@@ -269,7 +272,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var fsck = new Fsck(checked, fsckThread(), garbage);
         var probes = new NodeProbes(executor, clock, nodes, links);
         var orders = new NodeOrders(context, nodes, census, probes, healer);
-        startTicks(base, layouts::tick, removals::tick, census::tick);
+        startTicks(base, layouts::tick, removals::tick, census::tick, packing::tick);
         startTicks(base, healer::tick, fsck::tick, probes::tick);
         register(table, leases, submits);
         var status = new ClusterStatus(log, clock, nodes, table, census, healer, sessions, disk);
@@ -288,6 +291,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var arrival = new NodeArrival(nodes, clock);
         startTicks(base, missedWrites::record, arrival::tick);
         new QuotaService(context, gate, sessionService, sessions).addTo(routes);
+        new PackService(gate, sessionService, packing).addTo(routes);
         orders.addTo(routes);
         cluster.addTo(routes);
         fsck.addTo(routes);
@@ -347,9 +351,21 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private static Garbage garbage(
-            Base base, NodeTable nodes, Epochs epochs, Fencer fencer, Healer healer) {
+            Base base,
+            NodeTable nodes,
+            Epochs epochs,
+            Fencer fencer,
+            Healer healer,
+            Packing packing) {
         return new Garbage(
-                base.log(), base.executor(), nodes, epochs, fencer, healer::needs, healer::lost);
+                base.log(),
+                base.executor(),
+                nodes,
+                epochs,
+                fencer,
+                healer::needs,
+                healer::lost,
+                packing::isPending);
     }
 
     private long heartbeatNs() {

@@ -19,5 +19,11 @@ public final class CapabilityRights {
      */
     public static final int HEAL = 8;
 
+    /**
+     * Allows to write each sector of a fragment once: a WRITE of bytes with the fragment's one
+     * timestamp.
+     */
+    public static final int FILL = 16;
+
     private CapabilityRights() {}
 }

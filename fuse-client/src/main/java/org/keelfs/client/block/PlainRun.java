@@ -6,10 +6,12 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.data.ChunkKeys;
+import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.SharedIo;
 import org.keelfs.crypto.DamagedSectorException;
 import org.keelfs.crypto.SectorCipher;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
@@ -29,6 +31,9 @@ final class PlainRun implements SharedIo.RunTarget {
 
     /** Sectors of the run that the answer has filled, from 0. */
     private final BitSet received = new BitSet();
+
+    /** Sectors of the chunk that a value has named, holes included. */
+    private final BitSet named = new BitSet();
 
     PlainRun(SectorCipher cipher, ChunkKeys keys, SectorRun run, ByteBuffer bytes) {
         this.cipher = cipher;
@@ -82,10 +87,26 @@ final class PlainRun implements SharedIo.RunTarget {
         if (!isAuthentic(chunk, value)) {
             throw new FsException(Errno.EIO, chunk.id() + " " + value.run() + " has a wrong tag");
         }
+        named.set(value.run().first(), value.run().end());
         received.set(
                 value.run().first() - run.first(),
                 value.run().end() - run.first(),
                 !value.isHole());
+    }
+
+    /** Fills the sectors that no value has named from the pack below them. */
+    void readRest(PackReader packs, ChunkPosition at, long pack) {
+        var wanted = new BitSet();
+        wanted.set(run.first(), run.end());
+        wanted.andNot(named);
+        packs.read(
+                at,
+                pack,
+                wanted,
+                (sector, plain, from) -> {
+                    bytes.put((sector - run.first()) * SECTOR, plain, from, SECTOR);
+                    received.set(sector - run.first());
+                });
     }
 
     /** Fills the holes, and the sectors that were never written. */

@@ -18,8 +18,11 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.BlockDevice;
 import org.keelfs.client.api.BlockDevice.Extent;
 import org.keelfs.client.data.ChunkKeys;
+import org.keelfs.client.pack.PackReader;
+import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.client.quorum.SharedIo;
 import org.keelfs.crypto.SectorCipher;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -58,6 +61,7 @@ final class SharedDevice implements BlockDevice, Attachment {
     private final BlockParts parts;
     private final ChunkKeys keys;
     private final SharedIo io;
+    private final PackReader packs;
     private final int chunkSectors;
     private final Supplier<DeviceLock> relock;
     private final SectorCipher cipher = new SectorCipher();
@@ -83,6 +87,7 @@ final class SharedDevice implements BlockDevice, Attachment {
         this.io = parts.io().shared(lock.inode(), keys::newWrapped);
         this.chunkSectors = parts.session().volume().getChunkBytes() / SECTOR;
         this.relock = relock;
+        this.packs = new PackReader(parts.io(), parts.keys(), parts.workers());
         this.size = new AtomicLong(lock.attributes().size());
         this.lock = lock;
     }
@@ -173,9 +178,14 @@ final class SharedDevice implements BlockDevice, Attachment {
             int generation = keys.volume().generation();
             var plain = new PlainRun(cipher, keys, run, target);
             try {
-                io.read(chunk, run, plain);
+                long pack = io.read(chunk, run, plain);
+                if (pack != 0) {
+                    plain.readRest(packs, new ChunkPosition(lock.inode(), chunk), pack);
+                }
                 plain.zeroTheRest();
                 return;
+            } catch (RepackedException _) {
+                LOG.debug("Chunk {} has another pack, and is read again", chunk);
             } catch (FsException e) {
                 if (e.errno() != Errno.EIO || !keys.volume().hasLaterThan(generation)) {
                     throw e;

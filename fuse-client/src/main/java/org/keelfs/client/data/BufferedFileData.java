@@ -23,6 +23,7 @@ import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.crypto.SectorCipher;
 import org.keelfs.crypto.VolumeKeys;
@@ -94,6 +95,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         this.parts =
                 new DataParts(
                         io,
+                        new PackReader(io, keys, workers),
                         new ChunkKeys(keys),
                         new SectorCipher(),
                         new CleanCache(pool),

@@ -1,8 +1,11 @@
 package org.keelfs.client.data;
 
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.keelfs.base.Deadlines;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.crypto.SectorCipher;
 
@@ -15,6 +18,7 @@ import org.keelfs.crypto.SectorCipher;
  */
 record DataParts(
         ChunkIo io,
+        PackReader packs,
         ChunkKeys keys,
         SectorCipher cipher,
         CleanCache cache,
@@ -27,6 +31,13 @@ record DataParts(
     /** The timeout of an operation. */
     long timeoutNs() {
         return deadlines.timeoutMs() * 1_000_000;
+    }
+
+    /** {@link ChunkIo#openEach} for writers. */
+    List<CompletableFuture<ChunkIo.WantAnswer>> openForWrites(List<ChunkIo.Want> wants) {
+        return io.openEach(wants).stream()
+                .map(each -> each.thenCompose(packs::beforeWrites))
+                .toList();
     }
 
     Waits waits() {

@@ -5,10 +5,15 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 import java.util.NavigableMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.ChunkIo.Want;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.client.quorum.OpenChunk;
+import org.keelfs.client.quorum.RepackedException;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.StampRun;
 
@@ -23,12 +28,16 @@ final class DataSeeker {
      */
 
     private final ChunkIo io;
+    private final PackReader packs;
+    private final Executor workers;
     private final Waits waits;
     private final RunSplitter splitter;
     private final ChunkMap chunks;
 
     DataSeeker(DataParts parts, ChunkMap chunks) {
         this.io = parts.io();
+        this.packs = parts.packs();
+        this.workers = parts.workers();
         this.waits = parts.waits();
         this.splitter = parts.splitter();
         this.chunks = chunks;
@@ -36,7 +45,10 @@ final class DataSeeker {
 
     /** See {@link FileData#seek}. */
     long seek(FilePages file, long offset, long size, boolean data, long deadlineNs) {
-        return offset >= size ? -1 : new Seek(file, offset, size, deadlineNs).run(data);
+        return offset >= size
+                ? -1
+                : RepackedException.retrying(
+                        () -> new Seek(file, offset, size, deadlineNs).run(data));
     }
 
     /** One call. Confined to its thread. */
@@ -89,7 +101,7 @@ final class DataSeeker {
         /** The first sector index with data, or without, in a chunk, or -1. */
         private long sectorIn(long index, boolean data) {
             WantAnswer opened = open(file, List.of(index), ChunkIo.Use.READ, deadlineNs).getFirst();
-            BitSet map = map(index, opened, dirty, deadlineNs);
+            BitSet map = map(new ChunkPosition(file.inode, index), opened, dirty, deadlineNs);
             long base = splitter.sectorIn(index, 0);
             int from = (int) Math.max(0, firstSector - base);
             int at = data ? map.nextSetBit(from) : map.nextClearBit(from);
@@ -112,7 +124,7 @@ final class DataSeeker {
 
         private boolean isKnown(long index) {
             WantAnswer known = io.known(file.inode, index, ChunkIo.Use.READ);
-            return known != null && known.chunk() != null;
+            return known != null && !known.equals(WantAnswer.ABSENT);
         }
 
         private long nextStored(long index) {
@@ -135,6 +147,10 @@ final class DataSeeker {
 
     /** Number of sectors with data in these chunks. Opens the chunks for this use. */
     long allocated(FilePages file, long first, long end, ChunkIo.Use use, long deadlineNs) {
+        return RepackedException.retrying(() -> count(file, first, end, use, deadlineNs));
+    }
+
+    private long count(FilePages file, long first, long end, ChunkIo.Use use, long deadlineNs) {
         long count = 0;
         NavigableMap<Long, Long> dirty = file.dirtyFrom(splitter.sectorIn(first, 0));
         for (long from = first; from < end; from += ChunkMap.CHUNKS_MAX) {
@@ -144,7 +160,13 @@ final class DataSeeker {
             }
             List<WantAnswer> opened = open(file, indexes, use, deadlineNs);
             for (int i = 0; i < opened.size(); i++) {
-                count += map(from + i, opened.get(i), dirty, deadlineNs).cardinality();
+                count +=
+                        map(
+                                        new ChunkPosition(file.inode, from + i),
+                                        opened.get(i),
+                                        dirty,
+                                        deadlineNs)
+                                .cardinality();
             }
         }
         return count;
@@ -152,8 +174,15 @@ final class DataSeeker {
 
     /** One bit for each sector of the chunk, set when the sector has data. */
     private BitSet map(
-            long index, WantAnswer opened, NavigableMap<Long, Long> dirty, long deadlineNs) {
-        var map = new BitSet(splitter.chunkSectors());
+            ChunkPosition at, WantAnswer opened, NavigableMap<Long, Long> dirty, long deadlineNs) {
+        BitSet map =
+                opened.pack() == 0
+                        ? new BitSet(splitter.chunkSectors())
+                        : waits.await(
+                                CompletableFuture.supplyAsync(
+                                        () -> packs.data(at, opened.pack()), workers),
+                                deadlineNs,
+                                "map of a pack");
         OpenChunk chunk = opened.chunk();
         if (chunk != null) {
             var range = new SectorRun(0, splitter.chunkSectors());
@@ -162,7 +191,7 @@ final class DataSeeker {
                 map.set(stamp.run().first(), stamp.run().end(), !stamp.hole());
             }
         }
-        overlay(dirty, splitter.sectorIn(index, 0), map);
+        overlay(dirty, splitter.sectorIn(at.index(), 0), map);
         return map;
     }
 

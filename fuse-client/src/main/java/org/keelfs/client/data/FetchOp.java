@@ -34,8 +34,9 @@ final class FetchOp {
      *
      * @param chunk null when there is no such chunk
      * @param values null when there is no such chunk
+     * @param pack has the sectors that no value names; 0: they are zeros
      */
-    record Arrived(@Nullable OpenChunk chunk, @Nullable ReadValues values) {}
+    record Arrived(@Nullable OpenChunk chunk, @Nullable ReadValues values, long pack) {}
 
     FetchOp(FilePages file, ChunkRun where, long from) {
         this.file = file;

@@ -1,6 +1,7 @@
 package org.keelfs.client.data;
 
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -11,12 +12,15 @@ import org.keelfs.base.Futures;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.data.FetchOp.Arrived;
 import org.keelfs.client.data.RunSplitter.ChunkRun;
+import org.keelfs.client.pack.PackReader;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.ChunkIo.Want;
 import org.keelfs.client.quorum.OpenChunk;
 import org.keelfs.client.quorum.ReadValues;
+import org.keelfs.client.quorum.RepackedException;
 import org.keelfs.crypto.DamagedSectorException;
 import org.keelfs.crypto.SectorCipher;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -35,6 +39,7 @@ final class Fetcher {
     private static final int DAMAGE_RETRIES_MAX = 8;
 
     private final ChunkIo io;
+    private final PackReader packs;
     private final Waits waits;
     private final ChunkKeys keys;
     private final SectorCipher cipher;
@@ -49,6 +54,7 @@ final class Fetcher {
 
     Fetcher(DataParts parts, int aheadRunsMax) {
         this.io = parts.io();
+        this.packs = parts.packs();
         this.waits = parts.waits();
         this.keys = parts.keys();
         this.cipher = parts.cipher();
@@ -72,7 +78,13 @@ final class Fetcher {
         try {
             for (int i = 0; i < own.size(); i++) {
                 waits.awaitEnd(arrivals.get(i), deadlineNs, what);
-                finish(own.get(i), arrivals.get(i));
+                // The read of a pack waits again. A worker does it, so that this wait keeps its
+                // deadline.
+                if (arrivals.get(i)
+                        .handle((arrived, _) -> arrived != null && arrived.pack() == 0)
+                        .join()) {
+                    finish(own.get(i), arrivals.get(i));
+                }
             }
         } finally {
             for (int i = 0; i < own.size(); i++) {
@@ -199,9 +211,10 @@ final class Fetcher {
     private CompletableFuture<Arrived> read(FetchOp op, ChunkIo.WantAnswer opened) {
         OpenChunk chunk = opened.chunk();
         if (chunk == null) {
-            return CompletableFuture.completedFuture(new Arrived(null, null));
+            return CompletableFuture.completedFuture(new Arrived(null, null, opened.pack()));
         }
-        return io.read(chunk, op.where.run(), List.of()).thenApply(v -> new Arrived(chunk, v));
+        return io.read(chunk, op.where.run(), List.of())
+                .thenApply(v -> new Arrived(chunk, v, opened.pack()));
     }
 
     private void finishLater(FetchOp op, CompletableFuture<Arrived> arrival) {
@@ -216,7 +229,7 @@ final class Fetcher {
             return;
         }
         try {
-            install(op, arrival.join());
+            installRetrying(op, arrival);
             op.done.complete(null);
         } catch (RuntimeException | Error e) {
             FsException failure = Waits.failure(e, "read of " + op.file.inode + " at " + op.from);
@@ -225,6 +238,21 @@ final class Fetcher {
             }
             remove(op);
             op.done.completeExceptionally(failure);
+        }
+    }
+
+    private void installRetrying(FetchOp op, CompletableFuture<Arrived> first) {
+        CompletableFuture<Arrived> arrival = first;
+        for (int attempt = 1; ; attempt++, arrival = ask(op)) {
+            try {
+                install(op, arrival.join());
+                return;
+            } catch (RuntimeException e) {
+                if (!(Futures.cause(e) instanceof RepackedException)
+                        || attempt == RepackedException.ATTEMPTS_MAX) {
+                    throw e;
+                }
+            }
         }
     }
 
@@ -240,8 +268,14 @@ final class Fetcher {
         java.util.Arrays.fill(frames, PageBlock.HOLE);
         FrameList spare = new FrameList(0);
         OpenChunk chunk = arrived.chunk();
+        var unnamed = new BitSet(0);
         if (chunk != null && arrived.values() != null) {
-            spare = decrypt(op, chunk, arrived.values(), frames);
+            spare = decrypt(op, chunk, arrived.values(), frames, unnamed);
+        } else if (arrived.pack() != 0) {
+            unnamed.set(run.first(), run.end());
+        }
+        if (!unnamed.isEmpty()) {
+            readPack(op, arrived.pack(), unnamed, frames, spare);
         }
         var unused = new FrameList(0);
         try (var _ = op.file.lock.hold()) {
@@ -253,6 +287,34 @@ final class Fetcher {
         }
         cache.give(unused);
         cache.give(spare);
+    }
+
+    /** Fills the frames of these sectors from the pack. Gives all frames back if that fails. */
+    private void readPack(FetchOp op, long pack, BitSet sectors, int[] frames, FrameList spare) {
+        var at = new ChunkPosition(op.file.inode, op.where.chunkIndex());
+        try {
+            sectors.and(packs.data(at, pack));
+            packs.read(
+                    at,
+                    pack,
+                    sectors,
+                    (sector, plain, from) -> {
+                        if (spare.count == 0) {
+                            // Only now: a read that waits for silent nodes must hold no memory of
+                            // the cache.
+                            spare.addAll(
+                                    cache.take(
+                                            sectors.get(sector, sectors.length()).cardinality(),
+                                            System.nanoTime() + timeoutNs));
+                        }
+                        int frame = spare.remove();
+                        frames[sector - op.where.run().first()] = frame;
+                        pool.slab(frame).put(FramePool.at(frame), plain, from, RunSplitter.SECTOR);
+                    });
+        } catch (RuntimeException e) {
+            giveBack(frames, spare);
+            throw e;
+        }
     }
 
     private static boolean isEmpty(int[] frames) {
@@ -279,8 +341,13 @@ final class Fetcher {
         }
     }
 
-    /** Decrypts into frames. Reads a damaged run from another replica. Releases the values. */
-    private FrameList decrypt(FetchOp op, OpenChunk chunk, ReadValues first, int[] frames) {
+    /**
+     * Decrypts into frames. Reads a damaged run from another replica. Releases the values.
+     *
+     * @param unnamed gets the sectors that are to come from the pack below the chunk
+     */
+    private FrameList decrypt(
+            FetchOp op, OpenChunk chunk, ReadValues first, int[] frames, BitSet unnamed) {
         ReadValues values = first;
         long deadlineNs = System.nanoTime() + timeoutNs;
         var bad = new ArrayList<NodeId>();
@@ -291,6 +358,12 @@ final class Fetcher {
             try {
                 spare = cache.take(sectorsWithData(values), deadlineNs);
                 decryptInto(op, chunk, values, frames, spare);
+                if (chunk.pack() != 0) {
+                    unnamed.set(op.where.run().first(), op.where.run().end());
+                    values.values()
+                            .forEach(
+                                    value -> unnamed.clear(value.run().first(), value.run().end()));
+                }
                 if (!bad.isEmpty()) {
                     io.repairSectors(chunk, values, bad);
                 }

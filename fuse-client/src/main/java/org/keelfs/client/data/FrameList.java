@@ -21,4 +21,10 @@ final class FrameList {
     int remove() {
         return frames[--count];
     }
+
+    void addAll(FrameList others) {
+        while (others.count > 0) {
+            add(others.remove());
+        }
+    }
 }

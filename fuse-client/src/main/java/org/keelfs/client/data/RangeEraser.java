@@ -188,7 +188,10 @@ final class RangeEraser {
                     left.stream()
                             .map(r -> Want.of(file.inode, r.chunkIndex(), ChunkIo.Use.CHANGE))
                             .toList();
-            List<WantAnswer> opened = parts.waits().await(io.open(wants), deadlineNs, "layouts");
+            List<WantAnswer> opened =
+                    parts.openForWrites(wants).stream()
+                            .map(each -> parts.waits().await(each, deadlineNs, "layouts"))
+                            .toList();
             if (file.gone) {
                 throw new FsException(Errno.EIO, "lease of " + file.inode + " went away");
             }

@@ -113,14 +113,14 @@ final class RunSender {
                 continue;
             }
             WantAnswer known = io.known(chunk.inode, chunk.index, ChunkIo.Use.CHANGE);
-            if (known == null || known.chunk() == null) {
+            if (known == null || known.chunk() == null || known.pack() != 0) {
                 wants.put(chunk, want(chunk));
             } else {
                 chunks.put(chunk, CompletableFuture.completedFuture(known));
             }
         }
         if (!wants.isEmpty()) {
-            var opened = io.openEach(List.copyOf(wants.values())).iterator();
+            var opened = parts.openForWrites(List.copyOf(wants.values())).iterator();
             wants.keySet().forEach(chunk -> chunks.put(chunk, opened.next()));
         }
         return chunks;
@@ -230,7 +230,7 @@ final class RunSender {
         }
         try {
             var chunk = new ChunkOf(op.file.inode, op.where.chunkIndex());
-            var opened = io.openEach(List.of(want(chunk))).getFirst();
+            var opened = parts.openForWrites(List.of(want(chunk))).getFirst();
             write(op, parts.waits().await(opened, op.deadlineNs, "layout"));
         } catch (RuntimeException e) {
             finish(op, 0, Waits.failure(e, "write-back of " + op.file.inode));

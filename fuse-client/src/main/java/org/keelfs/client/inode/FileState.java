@@ -169,7 +169,7 @@ public final class FileState implements AutoCloseable {
     }
 
     /** The nodes hold {@code delta} more sectors. Counted only while the mount owns the file. */
-    void addAllocated(long delta) {
+    public void addAllocated(long delta) {
         OwnedFile file = owned;
         if (file != null) {
             file.addAllocated(delta);

@@ -40,6 +40,7 @@ import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.pack.Packer;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
@@ -399,6 +400,12 @@ public final class ClientStack implements AutoCloseable {
     /** Tells what happens on this mount. */
     public MountInspector inspector() {
         return inspector;
+    }
+
+    /** A new packer. The caller closes it. */
+    public Packer packer() {
+        return new Packer(
+                blockParts.io(), keeper.keys(), vfs.packed(), new SessionPacks(session), blocking);
     }
 
     /** The block devices of the volume, for this user. */

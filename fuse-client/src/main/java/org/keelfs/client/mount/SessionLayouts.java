@@ -9,6 +9,7 @@ import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quorum.LayoutSource;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -17,6 +18,8 @@ import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
+import org.keelfs.wire.proto.PackProto.OpenPackRequest;
+import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /** Layouts from the metadata server in this mount's session. */
 final class SessionLayouts implements LayoutSource {
@@ -93,5 +96,16 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public TransferProgress progress() {
         return session.deadlines().progress();
+    }
+
+    @Override
+    public CompletableFuture<PackGrant> openPack(ChunkPosition at, long pack) {
+        var request =
+                OpenPackRequest.newBuilder()
+                        .setInode(at.inode().value())
+                        .setChunkIndex(at.index())
+                        .setPack(pack);
+        return session.callAsync(
+                RpcMethod.OPEN_PACK, id -> request.setSession(id).build(), PackGrant.parser());
     }
 }

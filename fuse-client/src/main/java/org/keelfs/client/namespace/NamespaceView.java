@@ -25,6 +25,7 @@ import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NamespaceTables;
+import org.keelfs.namespace.PackTables;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.VolumeRow;
@@ -437,5 +438,10 @@ final class NamespaceView implements NamespaceTables {
             // The directory was read from the server meanwhile, possibly before the change.
             cache.forgetDirectory(id);
         }
+    }
+
+    @Override
+    public PackTables packs() {
+        throw NotKnown.INSTANCE;
     }
 }

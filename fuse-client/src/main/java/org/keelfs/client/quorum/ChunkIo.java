@@ -75,9 +75,15 @@ public final class ChunkIo implements AutoCloseable {
     /**
      * The answer to a want.
      *
-     * @param chunk null when there is no such chunk, and it reads as zeros
+     * @param chunk null when the chunk has no replicas
+     * @param pack has the sectors that have no timestamp at the replicas; 0: they read as zeros
      */
-    public record WantAnswer(@Nullable OpenChunk chunk) {
+    public record WantAnswer(@Nullable OpenChunk chunk, long pack) {
+        /** A chunk with replicas, or none. */
+        public WantAnswer(@Nullable OpenChunk chunk) {
+            this(chunk, chunk == null ? 0 : chunk.pack());
+        }
+
         /** No such chunk. */
         public static final WantAnswer ABSENT = new WantAnswer(null);
     }
@@ -171,6 +177,11 @@ public final class ChunkIo implements AutoCloseable {
     /** Rounds of this mount, for metrics. */
     public RoundStatistics rounds() {
         return opener.rounds();
+    }
+
+    /** The calls for packs. */
+    public FragmentIo fragments() {
+        return new FragmentIo(opener);
     }
 
     /**
@@ -376,7 +387,7 @@ public final class ChunkIo implements AutoCloseable {
 
     private int delta(OpenChunk chunk, SectorRun run, WriteOutcome outcome) {
         return switch (outcome) {
-            case WriteOutcome.Stored stored -> stored.allocatedDelta();
+            case WriteOutcome.Stored stored -> stored.allocatedDelta() - chunk.cover(run);
             case WriteOutcome.NoSpace(var full) ->
                     throw new FsException(
                             Errno.ENOSPC,
@@ -481,6 +492,7 @@ public final class ChunkIo implements AutoCloseable {
     private CompletableFuture<List<StampRun>> stampsReopened(
             OpenChunk chunk, SectorRun range, long deadlineNs) {
         return reopen(chunk)
+                .thenApply(chunk::requireSamePack)
                 .thenCompose(
                         opened ->
                                 opened.chunk() == null
@@ -495,6 +507,11 @@ public final class ChunkIo implements AutoCloseable {
      */
     public void repairSectors(OpenChunk chunk, ReadValues values, List<NodeId> bad) {
         repair.repairSectors(chunk, values, bad);
+    }
+
+    /** The position has another pack than this one. Its next use asks the metadata server again. */
+    public void forgetPack(ChunkPosition at, long pack) {
+        Optional.ofNullable(chunks.get(at)).ifPresent(state -> state.forgetPack(pack));
     }
 
     /**

@@ -217,6 +217,14 @@ final class ChunkOpener {
             again(opening, "the lease came after it was asked for", 0, 0);
         } else if (layout.getErrno() != 0) {
             fail(opening, refused(layout, "no layout of " + opening.state.position));
+        } else if (layout.getPacked() && opening.use == ChunkIo.Use.CHANGE) {
+            fail(
+                    opening,
+                    new FsException(
+                            Errno.EIO,
+                            opening.state.position + " is packed, and may not be written"));
+        } else if (layout.getPacked()) {
+            opening.state.answered(opening.result, new WantAnswer(null, layout.getPack()));
         } else if (layout.getAbsent()) {
             opening.state.opened(opening.result, null);
         } else {
@@ -292,6 +300,7 @@ final class ChunkOpener {
     /** The offered key is random. A chunk with this key was created by this call. */
     private static boolean isCreatedHere(Opening opening, Layout layout) {
         return opening.offeredKey != null
+                && layout.getPack() == 0
                 && layout.getCreatedEpoch() == layout.getEpoch()
                 && layout.getWrappedKey().equals(ByteString.copyFrom(opening.offeredKey));
     }
@@ -470,7 +479,7 @@ final class ChunkOpener {
             return;
         }
         if (layout.getErrno() == 0 && layout.getEpoch() != chunk.epoch()) {
-            chunk.onLaterEpoch(layout.getEpoch());
+            chunk.onLaterEpoch(layout.getPacked() ? chunk.epoch() + 1 : layout.getEpoch());
         }
     }
 }

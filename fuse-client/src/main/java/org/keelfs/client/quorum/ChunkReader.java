@@ -290,7 +290,7 @@ final class ChunkReader {
         }
 
         private void onReopened(ChunkIo.WantAnswer opened) {
-            OpenChunk next = opened.chunk();
+            OpenChunk next = chunk.requireSamePack(opened).chunk();
             if (next != null && next.id().equals(chunk.id())) {
                 chunk = next;
                 attempt();

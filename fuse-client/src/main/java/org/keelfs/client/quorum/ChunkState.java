@@ -16,8 +16,9 @@ final class ChunkState {
     @GuardedBy("this")
     private @Nullable OpenChunk open;
 
+    /** The answer while the chunk has no replicas: it is absent or packed. */
     @GuardedBy("this")
-    private boolean absent;
+    private @Nullable WantAnswer bare;
 
     @GuardedBy("this")
     private @Nullable CompletableFuture<WantAnswer> opening;
@@ -82,7 +83,19 @@ final class ChunkState {
                     ? new WantAnswer(chunk)
                     : null;
         }
-        return absent && !create ? WantAnswer.ABSENT : null;
+        return bare == null || create || (bare.pack() != 0 && use == ChunkIo.Use.CHANGE)
+                ? null
+                : bare;
+    }
+
+    /** The server has said that the position has another pack. */
+    synchronized void forgetPack(long pack) {
+        if (bare != null && bare.pack() == pack) {
+            bare = null;
+        }
+        if (open != null && open.pack() == pack) {
+            open.endEpoch();
+        }
     }
 
     private static boolean isGood(OpenChunk chunk, ChunkIo.Use use, boolean writeHeld) {
@@ -112,15 +125,23 @@ final class ChunkState {
 
     /** The opening has ended. Null: there is no such chunk. */
     void opened(CompletableFuture<WantAnswer> mine, @Nullable OpenChunk chunk) {
+        answered(mine, new WantAnswer(chunk));
+    }
+
+    void answered(CompletableFuture<WantAnswer> mine, WantAnswer answer) {
+        OpenChunk chunk = answer.chunk();
         synchronized (this) {
+            // A later opening may have made a chunk here already.
+            if (chunk != null || mine.equals(opening)) {
+                open = chunk;
+                bare = chunk == null ? answer : null;
+            }
             ended(mine);
-            open = chunk;
-            absent = chunk == null;
             if (forgotten && chunk != null) {
                 chunk.forget();
             }
         }
-        mine.complete(new WantAnswer(chunk));
+        mine.complete(answer);
     }
 
     void failed(CompletableFuture<WantAnswer> mine, FsException failure) {

@@ -4,9 +4,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /** Source of layouts: the metadata server, called through client.meta. */
 public interface LayoutSource {
@@ -16,6 +18,12 @@ public interface LayoutSource {
      * @param wants at most {@link org.keelfs.wire.MessageLimits#LAYOUTS_MAX}
      */
     CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants);
+
+    /**
+     * The pack at a position, with capabilities for its fragments. A refusal is an errno in the
+     * answer.
+     */
+    CompletableFuture<PackGrant> openPack(ChunkPosition at, long pack);
 
     /**
      * Reports a chunk as OPEN in an epoch. Returns false when the epoch is not current any more.

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
@@ -25,6 +26,8 @@ public final class NodeConnections implements AutoCloseable {
     private static final long WARN_NS = 1_000_000_000L;
 
     private final ThrottledLog warnings = new ThrottledLog(System::nanoTime, WARN_NS, LOG::warn);
+    private final ThrottledLog degradedReads = new ThrottledLog(LOG::warn);
+    private final Set<NodeId> degraded = new java.util.concurrent.ConcurrentSkipListSet<>();
     private final NodeDialer dialer;
     private final QuorumConfig config;
     private final MissedWrites missed = new MissedWrites();
@@ -131,6 +134,19 @@ public final class NodeConnections implements AutoCloseable {
     /** Warns of silent nodes, with one line a second at most. */
     void warn(String line) {
         warnings.say("silent nodes", line);
+    }
+
+    /** See {@link FragmentIo#onDegraded}. */
+    void onDegraded(long pack, List<NodeId> without) {
+        degraded.addAll(without);
+        degradedReads.say(
+                without,
+                "Degraded read of pack %d: the bytes of %s are rebuilt from parity"
+                        .formatted(pack, describe(without)));
+    }
+
+    String degraded() {
+        return describe(degraded);
     }
 
     /** Nodes with their addresses, for messages. */

@@ -2,19 +2,24 @@ package org.keelfs.client.quorum;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
@@ -74,6 +79,10 @@ public class OpenChunk {
     /** Runs of writes in flight. */
     @GuardedBy("this")
     private final List<SectorRun> writing = new ArrayList<>();
+
+    /** The sectors in which a writer still sees data of the pack below. Null until it asks. */
+    private final AtomicReference<@Nullable CompletableFuture<BitSet>> uncovered =
+            new AtomicReference<>();
 
     /**
      * Objects that all chunks of a mount share.
@@ -305,8 +314,64 @@ public class OpenChunk {
     }
 
     /** The epoch of operations and of new timestamps. */
-    long epoch() {
+    public long epoch() {
         return grant.epoch();
+    }
+
+    /** The names of the replicas' nodes. */
+    public final List<String> nodeNames() {
+        return layout.getReplicasList().stream().map(Replica::getName).toList();
+    }
+
+    /** The place in the file for which it was opened. */
+    public final ChunkPosition position() {
+        return new ChunkPosition(inode, index);
+    }
+
+    /** The pack that has the sectors without a timestamp, or 0. */
+    public final long pack() {
+        return layout.getPack();
+    }
+
+    /** Returns a later answer for this position, unless the chunk was packed in between. */
+    WantAnswer requireSamePack(WantAnswer later) {
+        if (later.pack() != pack()
+                || (later.pack() != 0
+                        && (later.chunk() == null || !later.chunk().id().equals(id())))) {
+            throw new RepackedException();
+        }
+        return later;
+    }
+
+    /**
+     * Finds the uncovered sectors of the pack, once. Nodes count a write there as a new sector, and
+     * st_blocks must not. Await it before the first write.
+     */
+    public CompletableFuture<BitSet> findUncovered(Supplier<CompletableFuture<BitSet>> search) {
+        var mine = new CompletableFuture<BitSet>();
+        CompletableFuture<BitSet> others = uncovered.compareAndExchange(null, mine);
+        if (others != null) {
+            return others;
+        }
+        // A lost pack must not keep its file from being overwritten.
+        var _ =
+                search.get()
+                        .whenComplete(
+                                (found, _) -> mine.complete(found == null ? new BitSet() : found));
+        return mine;
+    }
+
+    /** A write is stored. Returns how many sectors with data of the pack it has covered. */
+    int cover(SectorRun run) {
+        CompletableFuture<BitSet> known = uncovered.get();
+        if (known == null || !known.isDone()) {
+            return 0;
+        }
+        synchronized (this) {
+            int covered = known.join().get(run.first(), run.end()).cardinality();
+            known.join().clear(run.first(), run.end());
+            return covered;
+        }
     }
 
     /** Additional data of the encryption. */

@@ -98,21 +98,21 @@ final class SharedChunks {
      * The chunk, OPEN. An absent or frozen chunk is good for the caller's one read.
      *
      * @param writes whether to create an absent chunk, and to copy a frozen one
-     * @return null: there is no chunk, and it reads as zeros
+     * @return without a chunk: it is absent or packed
      * @throws FsException EINTR, or the server's refusal
      */
-    @Nullable OpenChunk open(long index, boolean writes) {
+    WantAnswer open(long index, boolean writes) {
         SharedPosition position = position(index);
         for (long pauseMs = PAUSE_FIRST_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS)) {
             OpenChunk known = position.usable();
             if (known != null) {
                 known.touch();
-                return known;
+                return new WantAnswer(known);
             }
             try {
                 WantAnswer answer = openAlone(position, writes);
                 if (answer != null) {
-                    return answer.chunk();
+                    return answer;
                 }
                 TimeUnit.MILLISECONDS.sleep(pauseMs);
             } catch (InterruptedException e) {
@@ -203,7 +203,9 @@ final class SharedChunks {
         if (known != null) {
             known.endEpoch();
         }
-        return layout.getAbsent() ? WantAnswer.ABSENT : join(position, layout);
+        return layout.getAbsent() || layout.getPacked()
+                ? new WantAnswer(null, layout.getPack())
+                : join(position, layout);
     }
 
     private LayoutWant.Builder want(long index) {

@@ -8,8 +8,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
+import org.keelfs.model.Timestamp;
 import org.keelfs.register.PayloadSource;
 import org.keelfs.register.QuorumLost;
 import org.keelfs.register.ReadOutcome;
@@ -67,16 +69,21 @@ public final class SharedIo {
      * @param creates whether an absent chunk is created
      */
     public void prepare(long index, boolean creates) {
-        if (chunks.open(index, false) == null && creates) {
+        if (chunks.open(index, false).equals(WantAnswer.ABSENT) && creates) {
             var _ = chunks.open(index, true);
         }
     }
 
-    /** Reads a run of a chunk. EIO if all replicas that have a sector are damaged. */
-    public void read(long index, SectorRun run, RunTarget target) {
-        for (OpenChunk chunk; (chunk = chunks.open(index, false)) != null; ) {
-            if (tryRead(chunk, run, target)) {
-                return;
+    /**
+     * Reads a run of a chunk. EIO if all replicas that have a sector are damaged.
+     *
+     * @return the pack that has the sectors which no value has named, or 0
+     */
+    public long read(long index, SectorRun run, RunTarget target) {
+        while (true) {
+            WantAnswer opened = chunks.open(index, false);
+            if (opened.chunk() == null || tryRead(opened.chunk(), run, target)) {
+                return opened.pack();
             }
         }
     }
@@ -115,7 +122,15 @@ public final class SharedIo {
 
     /** The runs of a range that may hold data, ascending. */
     public List<StampRun> data(long index, SectorRun range) {
-        for (OpenChunk chunk; (chunk = chunks.open(index, false)) != null; ) {
+        while (true) {
+            WantAnswer opened = chunks.open(index, false);
+            OpenChunk chunk = opened.chunk();
+            if (opened.pack() != 0) {
+                return List.of(new StampRun(range, Timestamp.ofPack(1), false));
+            }
+            if (chunk == null) {
+                return List.of();
+            }
             var round = new SharedMapRound(chunk.session(), range, times());
             ReadOutcome outcome = new RoundDriver<>(chunk, round).start().join();
             if (outcome instanceof ReadOutcome.Written(var stamps)) {
@@ -123,12 +138,11 @@ public final class SharedIo {
             }
             beforeRetry(chunk, outcome);
         }
-        return List.of();
     }
 
     /** Makes a run of a chunk a hole. */
     public void trim(long index, SectorRun run) {
-        if (chunks.open(index, false) != null) {
+        if (!chunks.open(index, false).equals(WantAnswer.ABSENT)) {
             write(index, run, _ -> _ -> null);
         }
     }
@@ -142,7 +156,7 @@ public final class SharedIo {
         ValueRun sent = null;
         long keyId = 0;
         while (true) {
-            OpenChunk chunk = Objects.requireNonNull(chunks.open(index, true));
+            OpenChunk chunk = Objects.requireNonNull(chunks.open(index, true).chunk());
             if (sent != null && keyId != chunk.keyId()) {
                 throw new FsException(Errno.EIO, "the chunk was replaced during a write");
             }

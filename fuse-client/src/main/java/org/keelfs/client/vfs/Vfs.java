@@ -44,6 +44,7 @@ import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
 import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.pack.PackedFiles;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.UnsentUsage;
 import org.keelfs.model.Attributes;
@@ -99,6 +100,7 @@ public final class Vfs implements FileSystem {
     private final CommandSender sender;
     private final Executor notifier;
     private final InodePermissions permissions;
+    private final PackedFiles packed;
 
     /**
      * @param session open
@@ -166,6 +168,7 @@ public final class Vfs implements FileSystem {
         this.removals =
                 new UnlinkRenameOperations(parts, names, sizes, delegation, kept, ahead, freeSpace);
         this.xattrs = new XattrOperations(writer, cache, reader);
+        this.packed = new PackOperations(parts, sizes, this::in);
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
         this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, delegation);
@@ -177,6 +180,10 @@ public final class Vfs implements FileSystem {
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
     public Runnable sender() {
         return sender;
+    }
+
+    public PackedFiles packed() {
+        return packed;
     }
 
     public InodePermissions permissions() {

@@ -24,6 +24,7 @@ import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
+import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /**
  * Three memory nodes and a metadata server that knows only layouts; every file is under WRITE here.
@@ -124,6 +125,11 @@ public final class MemoryCluster implements AutoCloseable {
 
         SessionLayouts(long session) {
             this.session = session;
+        }
+
+        @Override
+        public CompletableFuture<PackGrant> openPack(ChunkPosition at, long pack) {
+            throw new AssertionError("no layout of this cluster names a pack");
         }
 
         @Override

@@ -259,6 +259,7 @@ final class ArchitectureTest {
             clientPackageUses(
                     "vfs",
                     "api",
+                    "pack",
                     "quota",
                     "directory",
                     "inode",
@@ -323,12 +324,17 @@ final class ArchitectureTest {
 
         @Test
         void blockDevicesUseFilesAndTheQuorum() {
-            clientPackageUses("block", "api", "rights", "data", "quorum", "meta", "lock");
+            clientPackageUses("block", "api", "pack", "rights", "data", "quorum", "meta", "lock");
         }
 
         @Test
         void rightsDecorateTheFileSystem() {
             clientPackageUses("rights", "api", "vfs", "meta", "lease");
+        }
+
+        @Test
+        void packsUseTheQuorum() {
+            clientPackageUses("pack", "api", "quorum");
         }
 
         @Test
@@ -353,6 +359,7 @@ final class ArchitectureTest {
             uses(
                     "client.data",
                     "client.quorum",
+                    "client.pack",
                     "register..",
                     "crypto..",
                     "buffer..",
@@ -422,6 +429,11 @@ final class ArchitectureTest {
         @Test
         void bouncyCastleStaysInPkiAndCrypto() {
             only("org.bouncycastle..", "security.pki..", "crypto..");
+        }
+
+        @Test
+        void lz4StaysInPack() {
+            only("net.jpountz..", "client.pack");
         }
 
         @Test

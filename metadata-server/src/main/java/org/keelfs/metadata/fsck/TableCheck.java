@@ -225,7 +225,8 @@ final class TableCheck {
             positions = tables.chunkMapFrom(file, next, PAGE);
             for (ChunkMapEntry entry : positions) {
                 references.add(entry.chunk().value());
-                if (tables.chunk(entry.chunk()) == null) {
+                if (tables.chunk(entry.chunk()) == null
+                        && tables.packs().packed(entry.chunk()) == null) {
                     String detail = "%s at position %d does not exist";
                     report(
                             Kind.MISSING_CHUNK,

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
@@ -46,6 +47,7 @@ public final class Garbage {
     private final Fencer fencer;
     private final BiPredicate<ChunkRow, NodeId> needed;
     private final Supplier<Set<NodeId>> lost;
+    private final Predicate<ChunkId> pending;
     private final Map<NodeId, Long> cursors = new HashMap<>();
     private final Fences fences;
     private long orphans;
@@ -53,6 +55,7 @@ public final class Garbage {
     /**
      * @param needed whether a replica that is not in the chunk's set must stay at its node
      * @param lost nodes that are removed, or silent for so long that their chunks move away
+     * @param pending whether an id is that of a fragment which may still get a row
      */
     public Garbage(
             MetadataLog log,
@@ -61,8 +64,10 @@ public final class Garbage {
             Epochs epochs,
             Fencer fencer,
             BiPredicate<ChunkRow, NodeId> needed,
-            Supplier<Set<NodeId>> lost) {
+            Supplier<Set<NodeId>> lost,
+            Predicate<ChunkId> pending) {
         this.lost = lost;
+        this.pending = pending;
         this.log = log;
         this.executor = executor;
         this.nodes = nodes;
@@ -189,6 +194,9 @@ public final class Garbage {
                             .setFencedEpoch(row.epoch())
                             .setTombstone(true)
                             .build();
+        }
+        if (pending.test(id) || tables.packs().packOf(id) != null) {
+            return null;
         }
         boolean known = Long.compareUnsigned(id.value(), tables.counter(Counter.CHUNK)) <= 0;
         boolean waits = tables.garbage(id) != null;

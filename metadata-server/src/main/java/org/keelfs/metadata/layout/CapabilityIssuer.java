@@ -6,6 +6,8 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackRow;
 import org.keelfs.register.Hint;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.capability.CapabilityRights;
@@ -85,6 +87,34 @@ public final class CapabilityIssuer {
                     .setCopiedEpoch(row.createdEpoch());
         }
         return capability.build().toByteString();
+    }
+
+    /**
+     * The encoded capability for a fragment. It allows reads, and with {@code fills} the first
+     * write of each sector. R12 does not concern it: an older copy of a store has the right bytes
+     * or none.
+     *
+     * @param certificate SHA-256 of role and name in the holder's certificate
+     */
+    public ByteString describe(
+            PackRow pack, Fragment fragment, ByteString certificate, boolean fills) {
+        return Capability.newBuilder()
+                .setCertificate(certificate)
+                .setChunk(fragment.id().value())
+                .addMembers(fragment.node().value())
+                .setMembersSince(Long.MAX_VALUE)
+                .setCreatedEpoch(fragment.epoch())
+                .setEpoch(fragment.epoch())
+                .setSectors(pack.form().stripes().fragmentSectors())
+                .setRights(CapabilityRights.READ | (fills ? CapabilityRights.FILL : 0))
+                .setExpiresMs(expiresMs())
+                .build()
+                .toByteString();
+    }
+
+    /** The end of a capability for a fragment that is made now, server time. */
+    public long expiresMs() {
+        return serverTimeMs() + lifeMs;
     }
 
     public SignedCapability sign(NodeId node, ByteString capability) {

@@ -35,6 +35,7 @@ import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
@@ -347,6 +348,12 @@ public final class Layouts {
                 answer.chunk() == null
                         ? base(want).setAbsent(true)
                         : describe(work, want, answer, answer.chunk());
+        if (answer.packed() instanceof PackedChunkRow packed) {
+            layout.setAbsent(false)
+                    .setPacked(true)
+                    .setChunk(packed.id().value())
+                    .setPack(packed.pack());
+        }
         InodeRow device =
                 want.getShared()
                         ? log.read(tables -> tables.inode(new InodeId(want.getInode())))
@@ -387,6 +394,7 @@ public final class Layouts {
                         .setCreatedEpoch(row.createdEpoch())
                         .setWrappedKey(ByteString.copyFrom(row.wrappedKey()))
                         .setKeyId(row.keyId())
+                        .setPack(row.pack())
                         .setExpiresMs(issuer.serverTimeMs() + issuer.lifeMs(row, rights))
                         .setReadOnly(!work.maySeal(row))
                         .setWritable(writable)

@@ -26,6 +26,8 @@ public final class MetadataService implements RpcHandler {
             Set.of(
                     RpcMethod.OPEN_SESSION,
                     RpcMethod.LAYOUT,
+                    RpcMethod.OPEN_PACK,
+                    RpcMethod.BEGIN_PACK,
                     RpcMethod.INVITE,
                     RpcMethod.BACKUP,
                     RpcMethod.AUDIT_VERIFY,

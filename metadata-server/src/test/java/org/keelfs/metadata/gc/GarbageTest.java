@@ -113,7 +113,16 @@ class GarbageTest {
         var keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
         var issuer = new CapabilityIssuer(keys, clock, 60_000);
         var fencer = new Fencer(log, serial, links, issuer);
-        garbage = new Garbage(log, serial, nodes, epochs, fencer, (_, _) -> false, () -> lost);
+        garbage =
+                new Garbage(
+                        log,
+                        serial,
+                        nodes,
+                        epochs,
+                        fencer,
+                        (_, _) -> false,
+                        () -> lost,
+                        _ -> false);
     }
 
     @AfterEach

@@ -260,6 +260,8 @@ public final class SectorService {
                 switch (request) {
                     case RegisterRequest.Read _ -> CapabilityRights.READ;
                     case RegisterRequest.Probe _ -> CapabilityRights.READ | CapabilityRights.WRITE;
+                    case RegisterRequest.Write write when fills(capability, write) ->
+                            CapabilityRights.FILL;
                     // The client that may seal decides the values anyway.
                     case RegisterRequest.Write write when write.repair() ->
                             CapabilityRights.WRITE | CapabilityRights.SEAL;
@@ -368,5 +370,17 @@ public final class SectorService {
         } catch (RejectedExecutionException e) {
             frame.abandon(RpcStatus.BUSY, "too many reads wait for the disk");
         }
+    }
+
+    /**
+     * A value with the same timestamp replaces nothing. So a packer cannot change a fragment
+     * afterwards.
+     */
+    private static boolean fills(Capability capability, RegisterRequest.Write write) {
+        return (capability.getRights() & CapabilityRights.FILL) != 0
+                && !write.repair()
+                && write.payload() != null
+                && write.run().end() <= capability.getSectors()
+                && write.timestamp().equals(Timestamp.ofPack(capability.getEpoch()));
     }
 }

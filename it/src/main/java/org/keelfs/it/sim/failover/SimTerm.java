@@ -139,7 +139,15 @@ final class SimTerm implements RpcHandler {
         var fencer = new Fencer(log, executor, links, issuer);
         var healer = new Healer(log, executor, clock, nodes, links, layouts, issuer, NEVER_MS);
         var garbage =
-                new Garbage(log, executor, nodes, epochs, fencer, healer::needs, healer::lost);
+                new Garbage(
+                        log,
+                        executor,
+                        nodes,
+                        epochs,
+                        fencer,
+                        healer::needs,
+                        healer::lost,
+                        _ -> false);
         var gate = new SessionGate(log, leases, AuditSink.NONE);
         var submits =
                 new SubmitService(context, gate, leases, epochs, fencer, ends, DISK, incarnation);

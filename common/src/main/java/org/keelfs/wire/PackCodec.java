@@ -1,0 +1,82 @@
+package org.keelfs.wire;
+
+import com.google.protobuf.ByteString;
+import java.util.List;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackForm;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.wire.proto.PackProto.FragmentValue;
+import org.keelfs.wire.proto.PackProto.PackFormValue;
+import org.keelfs.wire.proto.PackProto.PackValue;
+
+/**
+ * Converts packs to the messages of packs.proto and back. A message with impossible values gives
+ * EINVAL.
+ */
+public final class PackCodec {
+    private PackCodec() {}
+
+    public static PackFormValue encode(PackForm form) {
+        return PackFormValue.newBuilder()
+                .setData(form.code().data())
+                .setParity(form.code().parity())
+                .setStreamSectors(form.streamSectors())
+                .setDataSectors(form.dataSectors())
+                .setWrappedKey(ByteString.copyFrom(form.wrappedKey()))
+                .setFingerprint(ByteString.copyFrom(form.fingerprint()))
+                .build();
+    }
+
+    public static PackForm decode(PackFormValue in) {
+        return new PackForm(
+                new ErasureCode(in.getData(), in.getParity()),
+                in.getStreamSectors(),
+                in.getDataSectors(),
+                in.getWrappedKey().toByteArray(),
+                in.getFingerprint().toByteArray());
+    }
+
+    public static PackValue encode(PackRow row) {
+        var out =
+                PackValue.newBuilder()
+                        .setId(row.id())
+                        .setVolume(row.volume())
+                        .setEpoch(row.epoch())
+                        .setReplicas(row.replicas())
+                        .setForm(encode(row.form()))
+                        .setReferences(row.references());
+        for (Fragment each : row.fragments()) {
+            out.addFragments(
+                    FragmentValue.newBuilder()
+                            .setId(each.id().value())
+                            .setNode(each.node().value())
+                            .setEpoch(each.epoch())
+                            .setSha256(ByteString.copyFrom(each.sha256())));
+        }
+        return out.build();
+    }
+
+    public static PackRow decode(PackValue in) {
+        List<Fragment> fragments =
+                in.getFragmentsList().stream()
+                        .map(
+                                each ->
+                                        new Fragment(
+                                                new ChunkId(each.getId()),
+                                                new NodeId(each.getNode()),
+                                                each.getEpoch(),
+                                                each.getSha256().toByteArray()))
+                        .toList();
+        return new PackRow(
+                in.getId(),
+                in.getVolume(),
+                in.getEpoch(),
+                in.getReplicas(),
+                decode(in.getForm()),
+                fragments,
+                in.getReferences());
+    }
+}

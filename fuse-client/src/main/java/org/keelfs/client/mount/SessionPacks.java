@@ -1,0 +1,28 @@
+package org.keelfs.client.mount;
+
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.client.pack.PackCalls;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.PackProto.BeginPackRequest;
+import org.keelfs.wire.proto.PackProto.CommitPackReply;
+import org.keelfs.wire.proto.PackProto.CommitPackRequest;
+import org.keelfs.wire.proto.PackProto.PackGrant;
+
+/** The calls of a packer in this client's session. */
+record SessionPacks(MetadataSession session) implements PackCalls {
+    @Override
+    public PackGrant begin(BeginPackRequest request) {
+        return session.call(
+                RpcMethod.BEGIN_PACK,
+                id -> request.toBuilder().setSession(id).build(),
+                PackGrant.parser());
+    }
+
+    @Override
+    public CommitPackReply commit(CommitPackRequest request) {
+        return session.call(
+                RpcMethod.COMMIT_PACK,
+                id -> request.toBuilder().setSession(id).build(),
+                CommitPackReply.parser());
+    }
+}

@@ -1,0 +1,16 @@
+package org.keelfs.client.pack;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.PackRow;
+
+/**
+ * Where the bytes of a chunk are. A chunk that was written after its packing has both replicas and
+ * a pack.
+ *
+ * @param replicas names of the nodes; empty if the chunk is packed or absent
+ * @param pack null if it has none
+ * @param fragmentNodes names of the nodes, in the order of the fragments
+ */
+public record ChunkPlaces(
+        List<String> replicas, @Nullable PackRow pack, List<String> fragmentNodes) {}

@@ -1,0 +1,191 @@
+package org.keelfs.client.pack;
+
+import java.lang.foreign.Arena;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.BitSet;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.quorum.ChunkIo;
+import org.keelfs.client.quorum.OpenChunk;
+import org.keelfs.client.quorum.RepackedException;
+import org.keelfs.crypto.SectorCipher;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.crypto.VolumeKeys;
+import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.SectorRun;
+import org.keelfs.wire.proto.PackProto.PackGrant;
+
+/**
+ * Reads the sectors of chunks from their packs. Thread-safe. Failures are {@link FsException}s;
+ * {@link RepackedException} asks the caller for a new layout.
+ */
+public final class PackReader {
+    /** Each has up to 20 kB of heap. */
+    private static final int OPEN_MAX = 512;
+
+    private static final int SECTOR = SectorRun.SECTOR_BYTES;
+    private static final int BLOCK = PackIndex.BLOCK_SECTORS;
+
+    /** Sectors of the chunk for one read of the stream: 1 MiB. */
+    private static final int PIECE_SECTORS = 256;
+
+    /** Takes plain sectors, in ascending order. */
+    public interface SectorSink {
+        /**
+         * @param plain has the 4,096 bytes at {@code from}, during this call
+         */
+        void accept(int sector, ByteBuffer plain, int from);
+    }
+
+    private record PackAt(ChunkPosition at, long pack) {}
+
+    private final ChunkIo io;
+    private final PackParts parts;
+
+    /** Guarded by itself. The first reader opens a pack, and the others wait for it. */
+    private final Map<PackAt, CompletableFuture<OpenPack>> open = BoundedMap.lru(OPEN_MAX);
+
+    /**
+     * @param workers starts a virtual thread for each task
+     */
+    public PackReader(ChunkIo io, VolumeKeys keys, Executor workers) {
+        this.io = io;
+        this.parts = new PackParts(io.fragments(), keys, new SectorCipher(), workers);
+    }
+
+    PackParts parts() {
+        return parts;
+    }
+
+    /** The pack that a layout has named for this position, with its index. */
+    OpenPack open(ChunkPosition at, long pack) {
+        var key = new PackAt(at, pack);
+        CompletableFuture<OpenPack> opening;
+        synchronized (open) {
+            opening = open.get(key);
+            if (opening == null || opening.isCompletedExceptionally()) {
+                opening =
+                        CompletableFuture.supplyAsync(
+                                () -> new OpenPack(parts, grant(key), () -> grant(key)),
+                                parts.workers());
+                open.put(key, opening);
+            }
+        }
+        return PackParts.await(opening);
+    }
+
+    private PackGrant grant(PackAt key) {
+        PackGrant grant = PackParts.await(parts.io().server().openPack(key.at, key.pack));
+        if (grant.getErrno() == Errno.ESTALE.number()) {
+            io.forgetPack(key.at, key.pack);
+            throw new RepackedException();
+        }
+        return granted(grant);
+    }
+
+    static PackGrant granted(PackGrant grant) {
+        if (grant.getErrno() != 0) {
+            throw new FsException(Errno.of(grant.getErrno()), grant.getMessage());
+        }
+        return grant;
+    }
+
+    /** The sectors of the pack that have data, in a new set. */
+    public BitSet data(ChunkPosition at, long pack) {
+        return open(at, pack).index().data();
+    }
+
+    /** Gives those of the wanted sectors that have data to the sink. The others are holes. */
+    public void read(ChunkPosition at, long pack, BitSet wanted, SectorSink sink) {
+        if (!wanted.isEmpty()) {
+            OpenPack opened = open(at, pack);
+            read(new StripeReader(opened, StripeReader.ANY), opened.index(), wanted, sink);
+        }
+    }
+
+    private static void read(StripeReader stream, PackIndex index, BitSet wanted, SectorSink sink) {
+        BitSet left = index.data();
+        left.and(wanted);
+        if (left.isEmpty()) {
+            return;
+        }
+        try (Arena arena = Arena.ofConfined()) {
+            int most = Math.min(PIECE_SECTORS, left.length() - left.nextSetBit(0)) + 2 * BLOCK;
+            ByteBuffer stored = arena.allocate((long) most * SECTOR).asByteBuffer();
+            ByteBuffer block = arena.allocate((long) BLOCK * SECTOR).asByteBuffer();
+            for (int first = left.nextSetBit(0); first >= 0; ) {
+                int last = left.previousSetBit(first + PIECE_SECTORS - 1);
+                var run =
+                        SectorRun.between(index.placeOf(first).first(), index.placeOf(last).end());
+                FsException.require(
+                        run.count() <= most, Errno.EIO, "a block of a pack is too long");
+                stream.read(run, stored);
+                for (int unpacked = -1;
+                        first >= 0 && first <= last;
+                        first = left.nextSetBit(first + 1)) {
+                    int from = (index.placeOf(first).first() - run.first()) * SECTOR;
+                    int length = index.compressedBytes(first / BLOCK);
+                    if (length != 0 && unpacked != first / BLOCK) {
+                        unpacked = first / BLOCK;
+                        Lz4Blocks.decompress(
+                                stored.slice(from, length),
+                                block.slice(0, Integer.bitCount(index.mask(unpacked)) * SECTOR));
+                    }
+                    sink.accept(
+                            first,
+                            length == 0 ? stored : block,
+                            length == 0 ? from : index.rank(first) * SECTOR);
+                }
+            }
+        }
+    }
+
+    /**
+     * Reads a whole pack, and compares the SHA-256 of its sectors with that in its index. Returns
+     * the index.
+     *
+     * @param only as for a {@link StripeReader}
+     */
+    static PackIndex verify(OpenPack pack, int only) {
+        var stream = new StripeReader(pack, only);
+        PackIndex index = stream.readIndex();
+        MessageDigest sha256 = Sha256.begin();
+        read(
+                stream,
+                index,
+                index.data(),
+                (_, plain, from) -> sha256.update(plain.slice(from, SECTOR)));
+        FsException.require(
+                MessageDigest.isEqual(sha256.digest(), index.sha256()),
+                Errno.EIO,
+                "pack " + pack.row().id() + " has a wrong SHA-256");
+        return index;
+    }
+
+    /**
+     * Passes an answer for a writer on when {@link OpenChunk#findUncovered} has ended. Never waits.
+     */
+    public CompletableFuture<ChunkIo.WantAnswer> beforeWrites(ChunkIo.WantAnswer opened) {
+        OpenChunk chunk = opened.chunk();
+        if (chunk == null || opened.pack() == 0) {
+            return CompletableFuture.completedFuture(opened);
+        }
+        return chunk.findUncovered(
+                        () ->
+                                CompletableFuture.supplyAsync(
+                                        () -> uncovered(chunk), parts.workers()))
+                .thenApply(_ -> opened);
+    }
+
+    private BitSet uncovered(OpenChunk chunk) {
+        BitSet data = data(chunk.position(), chunk.pack());
+        PackParts.await(io.stamps(chunk, new SectorRun(0, parts.io().config().chunkSectors())))
+                .forEach(stamp -> data.clear(stamp.run().first(), stamp.run().end()));
+        return data;
+    }
+}

@@ -1,0 +1,25 @@
+package org.keelfs.client.pack;
+
+/**
+ * The result for one chunk.
+ *
+ * @param dataBytes of the sectors with data that were packed now
+ * @param storedBytes of the fragments that were written now
+ */
+public record PackResult(Fate fate, long dataBytes, long storedBytes) {
+    /** What has happened to the chunk. */
+    public enum Fate {
+        /** It has a new pack. */
+        PACKED,
+        /** It shares the pack of an equal chunk. */
+        DEDUPLICATED,
+        /** It was packed before. */
+        ALREADY_PACKED,
+        /** It has too little data, or does not exist. */
+        TOO_SMALL
+    }
+
+    static PackResult unchanged(Fate fate) {
+        return new PackResult(fate, 0, 0);
+    }
+}

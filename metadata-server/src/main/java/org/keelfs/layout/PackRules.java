@@ -1,0 +1,122 @@
+package org.keelfs.layout;
+
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Chunks;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.InodeEdit;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackedChunkRow;
+import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.Restores;
+import org.keelfs.namespace.SessionPermissions;
+import org.keelfs.namespace.Tables;
+
+/**
+ * Decides when a pack may take the place of a chunk (DESIGN, "Packs"). Pure.
+ *
+ * <p>A layout with the use FREEZE ends all writes in its epoch. So the chunk is as its packer has
+ * read it while this epoch is current.
+ */
+public class PackRules {
+    /**
+     * Throws unless the session may put a pack at this position now. EAGAIN: the chunk has changed,
+     * or moves.
+     *
+     * @param chunk that is to be replaced; null: the position has to be empty
+     */
+    public final void require(
+            Tables tables,
+            SessionRights rights,
+            ChunkPosition at,
+            @Nullable ChunkId chunk,
+            long epoch) {
+        FsException.require(
+                !Restores.isPending(tables),
+                Errno.EBUSY,
+                "the metadata is restored: run `keelfs fsck --repair` first");
+        InodeRow file = tables.inode(at.inode());
+        if (file == null) {
+            throw new FsException(Errno.ESTALE, "the file is deleted");
+        }
+        FsException.require(
+                file.attributes().isRegular()
+                        && FileSize.hasChunk(at.index(), Chunks.chunkBytes(tables, file)),
+                Errno.EINVAL,
+                "only chunks of regular files are packed");
+        FsException.require(
+                !file.attributes().isSharedDevice(),
+                Errno.EPERM,
+                "a shared block device is not packed");
+        // The server cannot check the contents, so a packer is a writer.
+        FsException.require(
+                SessionPermissions.allows(tables, rights, file, SessionPermissions.Use.WRITE),
+                Errno.EACCES,
+                "packing needs the right to write the file");
+        FsException.require(
+                !rights.isLimited() || !file.hasFlag(InodeEdit.APPEND_ONLY),
+                Errno.EPERM,
+                "only the role root packs an append-only file");
+        FsException.require(
+                Objects.equals(chunk, tables.chunkAt(at.inode(), at.index())),
+                Errno.EAGAIN,
+                "the chunk was replaced");
+        if (chunk != null) {
+            if (!(tables.chunk(chunk) instanceof ChunkRow row
+                    && isUnchanged(row, epoch)
+                    && row.isMovable())) {
+                throw new FsException(Errno.EAGAIN, "the chunk was written or moved");
+            }
+            FsException.require(
+                    !rights.isLimited() || !row.isFrozen(),
+                    Errno.EPERM,
+                    "only the role root packs a chunk that other files share");
+        }
+    }
+
+    /** Whether nobody has written the chunk since a reader got it in this epoch, and nobody can. */
+    protected boolean isUnchanged(ChunkRow row, long epoch) {
+        return row.epoch() == epoch && row.isFreezable() && !row.exposed();
+    }
+
+    /**
+     * Puts a pack in its place, or throws and changes nothing.
+     *
+     * @param hashes SHA-256 of each new fragment
+     */
+    public final void commit(Tables tables, PackDraft draft, List<byte[]> hashes) {
+        ChunkPosition at = draft.at();
+        ChunkId chunk = draft.chunk();
+        long pack = draft.pack().id();
+        require(tables, draft.rights(), at, chunk, draft.epoch());
+        if (draft.exists()) {
+            FsException.require(
+                    tables.packs().pack(pack) != null, Errno.EAGAIN, "the equal pack was deleted");
+        } else {
+            tables.packs().putPack(draft.pack().withHashes(hashes));
+        }
+        if (chunk != null) {
+            Packs.replace(
+                    tables,
+                    Objects.requireNonNull(tables.chunk(chunk)),
+                    pack,
+                    at.inode(),
+                    at.index());
+            return;
+        }
+        Chunks.add(
+                tables,
+                new PackedChunkRow(
+                        new ChunkId(tables.draw(Counter.CHUNK)), pack, 1, at.inode(), at.index()));
+        ChunkChange.raiseTrimBound(
+                tables, Objects.requireNonNull(tables.inode(at.inode())), at.index());
+    }
+}

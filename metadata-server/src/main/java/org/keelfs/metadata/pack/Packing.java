@@ -1,0 +1,305 @@
+package org.keelfs.metadata.pack;
+
+import java.security.MessageDigest;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BiFunction;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.layout.Epochs;
+import org.keelfs.layout.PackDraft;
+import org.keelfs.layout.PackDrafts;
+import org.keelfs.layout.PackRules;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.command.CommitPackCommand;
+import org.keelfs.metadata.command.DiscardFragmentsCommand;
+import org.keelfs.metadata.command.DrawIdsCommand;
+import org.keelfs.metadata.layout.CapabilityIssuer;
+import org.keelfs.metadata.layout.Layouts;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.FragmentPlacement;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.FileSize;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackForm;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.PackedChunkRow;
+import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.QuotaBound;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.wire.PackCodec;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
+import org.keelfs.wire.proto.PackProto.BeginPackRequest;
+import org.keelfs.wire.proto.PackProto.PackGrant;
+
+/**
+ * Drives {@link PackDrafts} and {@link PackRules} for the calls of sessions. Refusals are {@link
+ * FsException}s. Confined to the service's executor.
+ */
+public final class Packing {
+    private final ServiceContext context;
+    private final MetadataLog log;
+    private final Epochs epochs;
+    private final NodeTable nodes;
+    private final LeaseTable leases;
+    private final CapabilityIssuer issuer;
+    private final PackRules rules = new PackRules();
+    private final PackDrafts drafts = new PackDrafts();
+
+    /** Commits that are not synced yet, for repeated calls. */
+    private final Map<Commit, CompletableFuture<Long>> commits = new HashMap<>();
+
+    private record Commit(SessionId session, ChunkPosition at, long pack) {}
+
+    public Packing(
+            ServiceContext context,
+            Epochs epochs,
+            NodeTable nodes,
+            LeaseTable leases,
+            CapabilityIssuer issuer) {
+        this.context = context;
+        this.log = context.log();
+        this.epochs = epochs;
+        this.nodes = nodes;
+        this.leases = leases;
+        this.issuer = issuer;
+    }
+
+    /** {@link PackDrafts#isPending}. */
+    public boolean isPending(ChunkId id) {
+        return drafts.isPending(id);
+    }
+
+    /** Answers OPEN_PACK. The session may read the file. */
+    public PackGrant open(Layouts.Asker asker, ChunkPosition at, long pack) {
+        PackRow row =
+                log.read(
+                        tables ->
+                                at.index() >= 0 && Packs.at(tables, at.inode(), at.index()) == pack
+                                        ? tables.packs().pack(pack)
+                                        : null);
+        if (row == null) {
+            throw new FsException(Errno.ESTALE, "the chunk has another pack now");
+        }
+        return grant(asker, row, false).build();
+    }
+
+    private PackGrant.Builder grant(Layouts.Asker asker, PackRow pack, boolean fills) {
+        var grant =
+                PackGrant.newBuilder()
+                        .setPack(PackCodec.encode(pack))
+                        .setExpiresMs(issuer.expiresMs());
+        for (Fragment each : pack.fragments()) {
+            SignedCapability signed =
+                    issuer.sign(
+                            each.node(), issuer.describe(pack, each, asker.certificate(), fills));
+            grant.addNodes(nodes.describe(each.node(), signed, context.clock().nanoTime()));
+        }
+        return grant;
+    }
+
+    private PackGrant grant(Layouts.Asker asker, PackDraft draft) {
+        return grant(asker, draft.pack(), !draft.exists()).setExists(draft.exists()).build();
+    }
+
+    /** Answers a BEGIN_PACK that only checks. */
+    public void requireNodes(ErasureCode code) {
+        var _ = place(code, 0);
+    }
+
+    private List<NodeId> place(ErasureCode code, long seed) {
+        return FragmentPlacement.choose(nodes.candidates(context.clock().nanoTime()), code, seed);
+    }
+
+    /** Answers BEGIN_PACK. The session reaches the file. */
+    public CompletableFuture<PackGrant> begin(
+            Layouts.Asker asker, ChunkPosition at, BeginPackRequest request) {
+        if (request.getRenew() != 0) {
+            return CompletableFuture.completedFuture(
+                    grant(asker, draft(asker, at, request.getRenew())));
+        }
+        ChunkId chunk = request.getChunk() == 0 ? null : new ChunkId(request.getChunk());
+        PackForm form = scoped(asker, PackCodec.decode(request.getForm()));
+        VolumeRow volume = check(asker, at, chunk, request.getEpoch(), form);
+        BiFunction<PackRow, Boolean, PackGrant> drafted =
+                (pack, exists) -> {
+                    var draft =
+                            new PackDraft(
+                                    asker.session(),
+                                    asker.rights(),
+                                    at,
+                                    chunk,
+                                    request.getEpoch(),
+                                    pack,
+                                    exists);
+                    discard(drafts.add(draft));
+                    return grant(asker, draft);
+                };
+        PackRow equal =
+                request.getFresh()
+                        ? null
+                        : log.read(
+                                tables ->
+                                        tables.packs()
+                                                .withFingerprint(volume.id(), form.fingerprint()));
+        if (equal != null) {
+            return CompletableFuture.completedFuture(drafted.apply(equal, true));
+        }
+        List<NodeId> chosen = place(form.code(), epochs.draw());
+        nodes.notePlaced(new ReplicaSet(chosen));
+        return log.submitSynced(new DrawIdsCommand(1 + chosen.size()))
+                .thenApplyAsync(
+                        id -> {
+                            long epoch = epochs.draw();
+                            var fragments = new ArrayList<Fragment>();
+                            chosen.forEach(
+                                    node ->
+                                            fragments.add(
+                                                    new Fragment(
+                                                            new ChunkId(id + 1 + fragments.size()),
+                                                            node,
+                                                            epoch,
+                                                            new byte[0])));
+                            return drafted.apply(
+                                    new PackRow(
+                                            id,
+                                            volume.id(),
+                                            epoch,
+                                            volume.replicas(),
+                                            form,
+                                            fragments,
+                                            0),
+                                    false);
+                        },
+                        context.executor());
+    }
+
+    private VolumeRow check(
+            Layouts.Asker asker,
+            ChunkPosition at,
+            @Nullable ChunkId chunk,
+            long epoch,
+            PackForm form) {
+        requireWriter(asker, at, chunk);
+        return log.read(
+                tables -> {
+                    rules.require(tables, asker.rights(), at, chunk, epoch);
+                    VolumeRow volume = Objects.requireNonNull(tables.volume(asker.volume()));
+                    FsException.require(
+                            form.fits(volume.chunkBytes() / SectorRun.SECTOR_BYTES),
+                            Errno.EINVAL,
+                            "the pack is larger than a chunk");
+                    if (chunk == null) {
+                        QuotaBound.requireChunk(
+                                tables,
+                                QuotaBound.search(tables, volume.id()),
+                                volume.id(),
+                                tables.inode(at.inode()),
+                                FileSize.chunkEnd(at.index(), volume.chunkBytes()));
+                    }
+                    return volume;
+                });
+    }
+
+    /** A pack in an empty position changes the file. So no other mount may cache it. */
+    private void requireWriter(Layouts.Asker asker, ChunkPosition at, @Nullable ChunkId chunk) {
+        FsException.require(
+                chunk != null || leases.held(asker.session(), at.inode()).mode() == LeaseMode.WRITE,
+                Errno.EAGAIN,
+                "the session has no WRITE lease on the file");
+    }
+
+    /**
+     * A packer can give any fingerprint to any bytes. So only the role root shares packs among
+     * certificates.
+     */
+    private static PackForm scoped(Layouts.Asker asker, PackForm form) {
+        if (form.fingerprint().length == 0) {
+            return form;
+        }
+        MessageDigest scoped = Sha256.begin();
+        scoped.update(
+                asker.rights().isLimited()
+                        ? asker.certificate().toByteArray()
+                        : new byte[Sha256.BYTES]);
+        return form.withFingerprint(scoped.digest(form.fingerprint()));
+    }
+
+    private PackDraft draft(Layouts.Asker asker, ChunkPosition at, long pack) {
+        PackDraft draft = drafts.find(asker.session(), at, pack);
+        if (draft == null) {
+            throw new FsException(Errno.EAGAIN, "the metadata server has given the pack up");
+        }
+        return draft;
+    }
+
+    /** Answers COMMIT_PACK, when the record is synced. The session reaches the file. */
+    public CompletableFuture<Long> commit(
+            Layouts.Asker asker, ChunkPosition at, long pack, List<byte[]> hashes) {
+        var key = new Commit(asker.session(), at, pack);
+        if (commits.get(key) instanceof CompletableFuture<Long> running) {
+            return running;
+        }
+        if (drafts.find(asker.session(), at, pack) == null
+                && log.read(tables -> isCommitted(tables, at, pack))) {
+            return log.syncRead();
+        }
+        PackDraft draft = draft(asker, at, pack);
+        FsException.require(
+                hashes.size() == draft.newFragments().size()
+                        && hashes.stream().allMatch(hash -> hash.length == Sha256.BYTES),
+                Errno.EINVAL,
+                "each fragment needs its hash");
+        requireWriter(asker, at, draft.chunk());
+        drafts.onCommitting(draft);
+        CompletableFuture<Long> commit =
+                log.submitSynced(new CommitPackCommand(rules, draft, hashes));
+        commits.put(key, commit);
+        return commit.whenCompleteAsync(
+                (_, failure) -> {
+                    commits.remove(key);
+                    drafts.onEnded(draft);
+                    if (failure != null) {
+                        discard(List.of(draft));
+                    }
+                },
+                context.executor());
+    }
+
+    private static boolean isCommitted(Tables tables, ChunkPosition at, long pack) {
+        return at.index() >= 0
+                && tables.chunkAt(at.inode(), at.index()) instanceof ChunkId id
+                && tables.packs().packed(id) instanceof PackedChunkRow packed
+                && packed.pack() == pack;
+    }
+
+    /** Deletes what the packers of ended sessions have left. */
+    public void tick() {
+        discard(drafts.endWithout(leases::isOpen));
+    }
+
+    /** If the record fails, the reports of the nodes find the fragments. */
+    private void discard(List<PackDraft> ended) {
+        List<Fragment> fragments =
+                ended.stream().flatMap(draft -> draft.newFragments().stream()).toList();
+        if (!fragments.isEmpty()) {
+            var _ = log.submit(new DiscardFragmentsCommand(fragments));
+        }
+    }
+}
