@@ -174,7 +174,25 @@ public class SealRound extends AskingRound<SealOutcome> {
                 && digest != null
                 && installed().size() >= openingQuorum()
                 && (!awaitsJoining() || installed().containsAll(joining))) {
+            if (grant.mode() == ChunkGrant.Mode.SHARED) {
+                installAtLateReplicas(digest, out);
+            }
             finish(new SealOutcome.Sealed(grant.epoch(), installed(), digest), out);
+        }
+    }
+
+    /**
+     * No host of a shared device catches a replica up (R8). So a replica that is only late would
+     * have no vote until the metadata server draws another epoch. The round does not wait for the
+     * answer: a replica with other contents refuses this INSTALL.
+     */
+    private void installAtLateReplicas(Digest wanted, RoundEffects<SealOutcome> out) {
+        var install = new RegisterRequest.Install(grant.chunk(), grant.epoch(), List.of(), wanted);
+        for (NodeId node : grant.set().nodes()) {
+            var peer = peer(node);
+            if (peer.promise == null && !peer.empty) {
+                out.send(node, install);
+            }
         }
     }
 

@@ -8,6 +8,8 @@ import static org.keelfs.register.TestReplicas.WHOLE;
 import static org.keelfs.register.TestReplicas.n;
 import static org.keelfs.register.TestReplicas.times;
 
+import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -33,6 +35,56 @@ class SharedRoundsTest {
         for (int node : nodes) {
             var write = new RegisterRequest.Write(CHUNK, EPOCH, run, timestamp, bytes);
             assertInstanceOf(RegisterReply.Stored.class, three.node(node).ask(write));
+        }
+    }
+
+    /** No host catches a replica up, and the metadata server may be away when one is needed. */
+    @Nested
+    class SealsWithALateReplica {
+        /** The majority is sealed before the third replica gets its PROMISE. */
+        private ChunkSession sealBeforeTheThirdPromises(TestReplicas replicas, long epoch) {
+            var grant = replicas.grant(epoch, Mode.SHARED);
+            var round = replicas.sealRound(grant, null);
+            var outcomes = new ArrayList<SealOutcome>();
+            var queue = new ArrayDeque<Runnable>();
+            var effects = replicas.effects(round, outcomes, queue);
+            round.start(0, effects);
+            Runnable late = queue.removeLast();
+            while (outcomes.isEmpty()) {
+                queue.remove().run();
+            }
+            late.run();
+            assertInstanceOf(
+                    SealOutcome.Sealed.class, replicas.finish(round, outcomes, queue, effects));
+            return ChunkSession.joined(grant, replicas.counters(), null);
+        }
+
+        private WriteOutcome writeWithoutTheFirst(TestReplicas replicas, ChunkSession in) {
+            replicas.down(1);
+            return replicas.run(
+                    new SharedWriteRound(in, FIRST, _ -> Bytes.of("new", FIRST), times()));
+        }
+
+        @Test
+        void aNewChunkOutlivesTheLossOfAnEarlyReplica() {
+            var fresh = new TestReplicas(3);
+            fresh.createdEpoch = EPOCH;
+            var opened = sealBeforeTheThirdPromises(fresh, EPOCH);
+            assertInstanceOf(WriteOutcome.Stored.class, writeWithoutTheFirst(fresh, opened));
+        }
+
+        @Test
+        void aWrittenChunkOutlivesTheLossOfAnEarlyReplica() {
+            store(FIRST, 1, "a", 1, 2, 3);
+            var later = sealBeforeTheThirdPromises(three, EPOCH + 1);
+            assertInstanceOf(WriteOutcome.Stored.class, writeWithoutTheFirst(three, later));
+        }
+
+        @Test
+        void aLateReplicaThatMissedAWriteGetsNoVote() {
+            store(FIRST, 1, "a", 1, 2);
+            var later = sealBeforeTheThirdPromises(three, EPOCH + 1);
+            assertInstanceOf(QuorumLost.class, writeWithoutTheFirst(three, later));
         }
     }
 
