@@ -124,6 +124,7 @@ final class UpDownTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void upStartsAMountThatWasStillBeingStopped() {
         var before = pids();
         cluster.pause("mount2");
@@ -217,6 +218,7 @@ final class UpDownTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void downTakesAwayAMountThatHangs() {
         cluster.pause("node1");
         cluster.pause("mount2");

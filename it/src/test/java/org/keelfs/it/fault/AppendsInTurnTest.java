@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -28,6 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 
 /** Two mounts append to one log in turn, so its lease moves with each line. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -129,6 +131,7 @@ final class AppendsInTurnTest {
 
     /** tar -S takes a file with too few blocks for sparse. If it grows, the archive is invalid. */
     @Test
+    @Tag(Tags.WORKLOADS)
     void linesCountAsBlocksOnce() throws IOException {
         try (var log = new Log("blocks")) {
             for (String before : List.of("true", "true", "sync $f", "sync $f")) {

@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -24,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /**
  * cp(1) of a file of three chunks, which copy_file_range(2) makes by reference (decision 0070):
@@ -79,6 +81,7 @@ final class CopiedFileTest {
     }
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void aCopyByReferenceIsAFileOfItsOwn() {
         String _ = shell("head -c 150000000 /dev/urandom > $L/big; cp $L/big $A/big; sync $A/big");
         // Those that another test removed go first.
@@ -114,6 +117,16 @@ final class CopiedFileTest {
         Cluster.await(DROPPED, "all chunks are dropped", () -> chunks().equals("0+0"));
     }
 
+    @Test
+    void aCopySharesItsChunkUntilItIsWritten() {
+        String _ = shell("head -c 20000000 /dev/urandom > $L/one; cp $L/one $A/one; sync $A/one");
+        Cluster.await(DROPPED, "one chunk and no others", () -> chunks().equals("1+0"));
+        String _ = shell("cp $L/one $L/two; cp $A/one $A/two");
+        assertEquals("1+0", chunks(), "not a byte went through the mount");
+        String _ =
+                shell("put two 5000 written-to-the-copy $B; same one; same two; rm $A/one $A/two");
+    }
+
     /** The clone must not wait behind a request that waits for the lease of the clone's mount. */
     @Test
     void aFileIsCopiedWhileAnotherMountWritesIt() {
@@ -130,6 +143,7 @@ final class CopiedFileTest {
     }
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void rangesThatAreNoWholeChunksAreCopiedByTheirBytes() throws IOException {
         String _ = shell("head -c 70000000 /dev/urandom > $L/odd; cp $L/odd $A/odd; sync $A/odd");
         for (Path place : List.of(directory.resolve("local"), cluster.mount(1))) {

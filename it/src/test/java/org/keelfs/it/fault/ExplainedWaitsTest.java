@@ -15,6 +15,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.core.ConditionTimeoutException;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -28,6 +29,7 @@ import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /** A program hangs on a mount: one command says why. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -213,6 +215,7 @@ final class ExplainedWaitsTest {
 
     /** Nothing hangs when the disks are full: the program gets an error. */
     @Test
+    @Tag(Tags.FAULTS)
     void fullDisks() {
         List<String> nodes = List.of("node1", "node2", "node3");
         cluster.environment().put("KEELFS_RESERVE_MIB", "900000");

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -19,6 +20,7 @@ import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.InodeId;
@@ -62,6 +64,7 @@ final class FsckTest {
 
     @Test
     @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    @Tag(Tags.FAULTS)
     void aBusyClusterIsCleanAndDamageIsRepaired() {
         try (Cluster cluster =
                 Cluster.builder()
@@ -73,6 +76,19 @@ final class FsckTest {
             nodesCatchUp(cluster);
             repairsRows(cluster);
             opensChunksFromOneReplica(cluster);
+        }
+    }
+
+    @Test
+    @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void damagedRowsAreFoundAndRepaired() {
+        try (Cluster cluster =
+                Cluster.builder()
+                        .nodes(1)
+                        .replicas(1)
+                        .setting("heartbeat-ms", "300")
+                        .start(directory.resolve("run"))) {
+            repairsRows(cluster);
         }
     }
 

@@ -105,6 +105,7 @@ final class FullClusterTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void bytesOfAClosedFileWaitForRoom() {
         fillAfterClose("late");
         assertNoSpace("mv $A/late/new $A/late/old");

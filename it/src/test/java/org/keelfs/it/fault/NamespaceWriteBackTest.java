@@ -123,6 +123,7 @@ final class NamespaceWriteBackTest {
     }
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void aNameThatWasReplacedNeverShowsAnEmptyFile() {
         Path done = cluster.directory().resolve("replaced");
         String script =
@@ -165,6 +166,7 @@ final class NamespaceWriteBackTest {
     }
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void aRestartOfTheServerLosesNothingOfALivingMount() {
         Path made = cluster.directory().resolve("made");
         String script =

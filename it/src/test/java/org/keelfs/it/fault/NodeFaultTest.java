@@ -83,6 +83,7 @@ final class NodeFaultTest {
     }
 
     @Test
+    @Tag(Tags.FAULTS)
     void withoutAMajorityOperationsFailAtTheirDeadlineAndWorkAgainAfterwards() {
         cluster.shell("head -c 500000 /dev/urandom > old; sync -d old; sha256sum old > sum", SHELL)
                 .orThrow();

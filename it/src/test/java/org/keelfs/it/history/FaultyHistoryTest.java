@@ -57,6 +57,7 @@ final class FaultyHistoryTest {
     }
 
     @Test
+    @Tag(Tags.HISTORIES)
     void onlyASuffixOfWhatAMountHadNotSyncedIsLost() throws InterruptedException {
         List<CallLog> logs = history("faulty", "tl", SEED, SECONDS);
         long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();

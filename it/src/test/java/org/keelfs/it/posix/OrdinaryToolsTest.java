@@ -3,7 +3,9 @@ package org.keelfs.it.posix;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Tags;
 
 /** Ordinary tools do ordinary work on the mount. */
 class OrdinaryToolsTest extends MountTest {
@@ -33,6 +35,7 @@ class OrdinaryToolsTest extends MountTest {
             """;
 
     @Test
+    @Tag(Tags.WORKLOADS)
     void treesAreUnpackedCopiedComparedSynchronisedAndRemoved() {
         onMount(MAKE_TREE + "tar --format=posix -C $LOCAL -cf $LOCAL/tree.tar tree");
         onMount(

@@ -1,8 +1,10 @@
 package org.keelfs.it.posix;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.keelfs.it.cluster.Tags;
 
 /** Bytes come back as they were written, under load and far out. */
 class VerifiedIoTest extends MountTest {
@@ -44,6 +46,7 @@ class VerifiedIoTest extends MountTest {
     /** Also across the border of the first chunk, which takes no part in any other. */
     @ParameterizedTest
     @CsvSource({"1, 0", "2, 66846720"})
+    @Tag(Tags.WORKLOADS)
     void randomCallsOnAFileAgreeWithAModel(long seed, long base) {
         run(
                 OPERATIONS > 20_000 ? LONG.multipliedBy(10) : LONG,

@@ -8,7 +8,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.keelfs.it.cluster.Cluster;
@@ -38,23 +37,9 @@ final class LimitedMounts implements AutoCloseable {
    }
    """;
 
-    /** The checkout may be closed to other users. So they get a copy of the program. */
-    private static final String INSTALL =
-            """
-   chmod 755 .; mkdir lib classes; cp -r "$1/scripts" .; set -f; IFS=:
-   for entry in $KEELFS_CLASSPATH; do
-     case $entry in
-       */[*]) find "${entry%/[*]}" -name '*.jar' ! -name 'rocksdb*' -exec cp -t lib {} + ;;
-       *rocksdb*|*selenium*|*jazzer*|*ratis*) ;;
-       *.jar) cp "$entry" lib ;;
-       *) if [ -d "$entry" ]; then cp -r "$entry/." classes; fi ;;
-     esac
-   done
-   install -d -o 1 -g 1 person .config
-   """;
-
     private final Cluster cluster;
     private final Path home;
+    private String classPath = "";
 
     LimitedMounts(Path directory, Path home) {
         this.home = home;
@@ -63,17 +48,8 @@ final class LimitedMounts implements AutoCloseable {
 
     /** Makes the host and the person, and starts their mounts. */
     void start() {
-        Shell.run(
-                        home,
-                        cluster.environment(),
-                        List.of(
-                                "bash",
-                                "-euc",
-                                INSTALL,
-                                "-",
-                                System.getProperty("keelfs.root", ".")),
-                        SHELL)
-                .orThrow();
+        classPath = ProgramCopy.install(cluster, home);
+        run("chmod 755 .; install -d -o 1 -g 1 person .config");
         addHost("host", "writer");
         String token =
                 cluster.admin("user", "add", "alice", "--uid", "1500", "--volume", "main")
@@ -124,7 +100,7 @@ final class LimitedMounts implements AutoCloseable {
         environment.put("RUN", cluster.directory().toString());
         environment.put("XDG_CONFIG_HOME", "");
         environment.put("LC_ALL", "C.UTF-8");
-        environment.put("KEELFS_CLASSPATH", home + "/classes:" + home + "/lib/*");
+        environment.put("KEELFS_CLASSPATH", classPath);
         return Shell.bash(home, environment, FUNCTIONS + script, SHELL).named(script).orThrow();
     }
 

@@ -26,31 +26,18 @@ final class PeopleTest {
     /** Her uid on this host, not in the cluster. fusermount3 needs one with a name: daemon. */
     private static final int LOCAL_UID = 1;
 
-    /** The checkout may be closed to other users. So she gets a copy of the program. */
-    private static final String INSTALL =
-            """
-    mkdir lib mnt; cp -r '%s/scripts' .; set -f; IFS=:; n=0
-    for entry in $KEELFS_CLASSPATH; do
-      case $entry in
-        */[*]) find "${entry%%/[*]}" -name '*.jar' ! -name 'rocksdb*' -exec cp -t lib {} + ;;
-        *rocksdb*|*selenium*|*jazzer*|*ratis*) ;;
-        *.jar) cp "$entry" lib ;;
-        *) if [ -d "$entry" ]; then mkdir -p classes; cp -r "$entry/." classes; fi ;;
-      esac
-    done
-    chown -R %d .
-    """;
-
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
 
     @TempDir Path home;
 
+    private String classPath = "";
+
     private Shell.Result asAlice(Cluster cluster, String script) {
         Map<String, String> environment = new TreeMap<>(cluster.environment());
         environment.put("HOME", home.toString());
         environment.put("XDG_CONFIG_HOME", "");
-        environment.put("KEELFS_CLASSPATH", home + "/classes:" + home + "/lib/*");
+        environment.put("KEELFS_CLASSPATH", classPath);
         String id = Integer.toString(LOCAL_UID);
         return Shell.run(
                 home,
@@ -77,11 +64,8 @@ final class PeopleTest {
     void aPersonLogsInWorksAndIsDisabled() {
         try (Cluster cluster =
                 Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"))) {
-            Shell.bash(
-                            home,
-                            cluster.environment(),
-                            INSTALL.formatted(System.getProperty("keelfs.root"), LOCAL_UID),
-                            SHELL)
+            classPath = ProgramCopy.install(cluster, home);
+            Shell.bash(home, Map.of(), "mkdir mnt; chown -R %d .".formatted(LOCAL_UID), SHELL)
                     .orThrow();
             cluster.shell("mkdir alice; chown 70000:70000 alice; sync .", SHELL).orThrow();
             assertTrue(
