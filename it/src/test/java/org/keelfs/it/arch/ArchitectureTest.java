@@ -333,22 +333,14 @@ final class ArchitectureTest {
         }
 
         @Test
-        void packsUseTheQuorum() {
+        void encryptedNamesAndPacksNeedLittle() {
             clientPackageUses("pack", "api", "quorum");
-        }
-
-        @Test
-        void encryptedNamesNeedOnlyTheApi() {
             clientPackageUses("names", "api");
         }
 
         @Test
-        void fileLocksNeedOnlyTheSession() {
+        void cacheAndMetadataCallsStandAloneBelowTheLocks() {
             clientPackageUses("lock", "meta");
-        }
-
-        @Test
-        void cacheAndMetadataCallsStandAlone() {
             clientPackageUses("cache");
             clientPackageUses("meta");
         }
@@ -432,12 +424,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void lz4StaysInPack() {
+        void tinkAndLz4StayInTheirPackages() {
             only("net.jpountz..", "client.pack");
-        }
-
-        @Test
-        void tinkStaysInCrypto() {
             only("com.google.crypto.tink..", "crypto..");
         }
 
