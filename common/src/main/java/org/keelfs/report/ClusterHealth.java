@@ -55,8 +55,15 @@ public record ClusterHealth(StatusReply status) {
                 + (more == 0 ? "" : " (and %s)".formatted(Plural.of(more, "more problem")));
     }
 
-    /** Whether all chunks have all of their replicas, with the latest writes. */
+    /**
+     * Whether all chunks have their replicas, with the latest writes, and all packs their
+     * fragments.
+     */
     public boolean isReplicated() {
+        return hasAllReplicas() && PackReport.of(status).incomplete() == 0;
+    }
+
+    private boolean hasAllReplicas() {
         return status.getCounted() && status.getShortChunksCount() == 0 && catchingUp().isEmpty();
     }
 
@@ -72,11 +79,20 @@ public record ClusterHealth(StatusReply status) {
 
     /** One line: whether all data has all of its replicas, and when it will. */
     public String replicas() {
+        PackReport packs = PackReport.of(status);
+        if (!status.getCounted() || packs.packs() == 0) {
+            return chunks();
+        }
+        String fragments = packs.fragments() + (packs.incomplete() == 0 ? "" : ", " + healing());
+        return status.getChunks() == 0 ? fragments : chunks() + "; " + fragments;
+    }
+
+    private String chunks() {
         if (!status.getCounted()) {
             return "the chunks are still being counted";
         }
         long chunks = status.getChunks();
-        if (isReplicated()) {
+        if (hasAllReplicas()) {
             return chunks == 0
                     ? "no chunks are stored"
                     : Plural.form(
@@ -134,7 +150,9 @@ public record ClusterHealth(StatusReply status) {
     }
 
     private String left(double seconds) {
-        long chunks = status.getShortChunksList().stream().mapToLong(ShortChunks::getChunks).sum();
+        long chunks =
+                status.getShortChunksList().stream().mapToLong(ShortChunks::getChunks).sum()
+                        + PackReport.of(status).incomplete();
         if (chunks == 0 || status.getHealedChunks() == 0) {
             return "";
         }
@@ -171,13 +189,17 @@ public record ClusterHealth(StatusReply status) {
                             + " stores, or run keelfs fsck --repair --from-one-replica";
             all.add(new Concern("non-voting", text, Duration.ofMinutes(1)));
         }
-        if (!isReplicated()) {
-            all.add(new Concern("replicas", replicas(), Duration.ofMinutes(10)));
+        PackReport packs = PackReport.of(status);
+        all.addAll(packs.problems(healing()));
+        if (!hasAllReplicas()) {
+            all.add(new Concern("replicas", chunks(), Duration.ofMinutes(10)));
         }
         if (!status.getUnwritable().isEmpty()) {
             all.add(new Concern("unwritable", status.getUnwritable(), Duration.ofMinutes(1)));
         }
-        if (!status.getHealingNeeds().isEmpty() && status.getShortChunksCount() == 0) {
+        if (!status.getHealingNeeds().isEmpty()
+                && status.getShortChunksCount() == 0
+                && packs.incomplete() == 0) {
             String text = "chunks cannot move: " + status.getHealingNeeds();
             all.add(new Concern("stuck", text, Duration.ofMinutes(10)));
         }

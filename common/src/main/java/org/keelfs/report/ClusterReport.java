@@ -15,7 +15,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * come.
  *
  * @param healthy whether data is safe, new data can be written, and nothing needs a person
- * @param replicated whether all chunks have all of their replicas, with the latest writes
+ * @param replicated whether all chunks have all of their replicas, with the latest writes, and all
+ *     packs their fragments
  * @param summary "healthy", or the first problem
  * @param attention all problems
  * @param missing chunks with too few replicas, those with the fewest first
@@ -30,6 +31,7 @@ public record ClusterReport(
         List<String> attention,
         long chunks,
         List<Missing> missing,
+        PackReport packs,
         long sharedHostChunks,
         long sharedRackChunks,
         Healing healing,
@@ -130,6 +132,7 @@ public record ClusterReport(
                 status.getShortChunksList().stream()
                         .map(each -> new Missing(each.getLeft(), each.getOf(), each.getChunks()))
                         .toList(),
+                PackReport.of(status),
                 status.getSharedHostChunks(),
                 status.getSharedRackChunks(),
                 new Healing(

@@ -10,6 +10,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
+import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
@@ -109,6 +110,9 @@ public final class StatusCommand implements Callable<Integer> {
         status.getVolumeRemovalsList()
                 .forEach(each -> System.out.println("volume " + VolumeListing.describe(each)));
         QuotaReport.alerts(status).forEach(alert -> System.out.println(alert.text()));
+        if (status.getPacks().getPacks() > 0) {
+            System.out.println(PackReport.of(status).line());
+        }
         List<String> roots = status.getRootHostsList();
         if (!roots.isEmpty()) {
             System.out.printf(

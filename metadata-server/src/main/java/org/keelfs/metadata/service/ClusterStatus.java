@@ -19,8 +19,10 @@ import org.keelfs.metadata.session.MountActivity;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.PackTotals;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcPeer;
@@ -28,6 +30,7 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.PackCounts;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 
@@ -116,6 +119,7 @@ public final class ClusterStatus {
                 .filter(node -> !node.row().gone())
                 .map(node -> node(node, now, leaving))
                 .forEach(reply::addNodes);
+        reply.setPacks(packs());
         addCutOffMounts(reply, withMounts);
         addSpace(reply, withMounts, now);
         if (!withMounts) {
@@ -248,5 +252,15 @@ public final class ClusterStatus {
         return mount.getOperationsList().stream()
                 .mapToLong(each -> each.getBytesPerSecond() + (long) each.getPerSecond())
                 .sum();
+    }
+
+    private PackCounts packs() {
+        PackTotals totals = log.read(tables -> tables.packs().totals());
+        return PackCounts.newBuilder()
+                .setPacks(totals.packs())
+                .setDataBytes(totals.dataSectors() * SectorRun.SECTOR_BYTES)
+                .setReplicaBytes(totals.replicaSectors() * SectorRun.SECTOR_BYTES)
+                .setStoredBytes(totals.storedSectors() * SectorRun.SECTOR_BYTES)
+                .build();
     }
 }

@@ -1,0 +1,98 @@
+package org.keelfs.report;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Plural;
+import org.keelfs.wire.proto.MetadataProto.PackCounts;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/**
+ * The packs of the cluster, for people and as JSON.
+ *
+ * @param dataBytes of the packed chunks, before compression and deduplication
+ * @param storedBytes of all fragments
+ * @param savedBytes what the replicas of these chunks would take more
+ * @param degraded packs that miss fragments, and have at least k good ones
+ * @param unreadable packs with fewer than k good fragments on the nodes that answer
+ * @param crowded packs with more than m fragments on one host
+ */
+public record PackReport(
+        long packs,
+        long dataBytes,
+        long storedBytes,
+        long savedBytes,
+        long degraded,
+        long unreadable,
+        long crowded) {
+    public static PackReport of(StatusReply status) {
+        PackCounts counts = status.getPacks();
+        return new PackReport(
+                counts.getPacks(),
+                counts.getDataBytes(),
+                counts.getStoredBytes(),
+                counts.getReplicaBytes() - counts.getStoredBytes(),
+                counts.getDegraded(),
+                counts.getUnreadable(),
+                counts.getCrowded());
+    }
+
+    /** Packs that miss fragments, readable or not. */
+    long incomplete() {
+        return degraded + unreadable;
+    }
+
+    /** One line about the space. */
+    public String line() {
+        if (packs == 0) {
+            return "no chunks are packed";
+        }
+        return "%s %s of data in %s: %s %s than replicas"
+                .formatted(
+                        Plural.of(packs, "pack stores", "packs store"),
+                        Units.bytes(dataBytes),
+                        Units.bytes(storedBytes),
+                        Units.bytes(Math.abs(savedBytes)),
+                        savedBytes < 0 ? "more" : "less");
+    }
+
+    /** One line: whether the packs have all of their fragments. */
+    String fragments() {
+        if (incomplete() == 0) {
+            return Plural.form(
+                    packs,
+                    "1 pack has all of its fragments",
+                    "all %,d packs have all of their fragments".formatted(packs));
+        }
+        return "%s%s %s fragments"
+                .formatted(
+                        packs == 1 ? "" : "%,d of ".formatted(incomplete()),
+                        Plural.of(packs, "pack"),
+                        Plural.form(incomplete(), "misses", "miss"));
+    }
+
+    /**
+     * The problems, the worst first.
+     *
+     * @param healing {@link ClusterHealth#healing}
+     */
+    public List<Concern> problems(String healing) {
+        var all = new ArrayList<Concern>();
+        if (unreadable > 0) {
+            String text =
+                    Plural.of(unreadable, "pack has", "packs have")
+                            + " too few good fragments to be read: start all nodes; keelfs fsck names the files";
+            all.add(new Concern("packs-unreadable", text, Duration.ofMinutes(1)));
+        }
+        if (incomplete() > 0) {
+            all.add(new Concern("fragments", fragments() + ", " + healing, Duration.ofMinutes(10)));
+        }
+        if (crowded > 0) {
+            String text =
+                    Plural.of(crowded, "pack")
+                            + " would not survive the loss of one host: the fragments move when another host has room";
+            all.add(new Concern("packs-crowded", text, Duration.ofHours(1)));
+        }
+        return all;
+    }
+}
