@@ -18,7 +18,7 @@ TRAINING_ARGS=('-Xlog:aot*=error')
 jvm_part() {
     case "$1" in
         storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
-        put | get | ls) printf files ;;
+        put | get | ls | pack | layout) printf files ;;
         # The server of a block device is a client that runs for long, as a mount is.
         block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;

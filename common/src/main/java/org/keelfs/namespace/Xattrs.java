@@ -25,6 +25,13 @@ public final class Xattrs {
     /** Names and values of one inode. They fit into one reply of at most 1 MiB beside others. */
     public static final int TOTAL_BYTES_MAX = 256 * 1024;
 
+    /**
+     * The rules of {@code keelfs pack}, at the root directory. A rule can choose a weak code for
+     * the files of others. So the right to write the directory is not enough: a change needs
+     * CAP_SYS_ADMIN, or the owner of a private volume.
+     */
+    public static final Name PACK_RULES = Name.of("security.keelfs.pack");
+
     static final Name CAPABILITY = Name.of("security.capability");
 
     private enum Namespace {
@@ -97,7 +104,12 @@ public final class Xattrs {
                 boolean forPrograms = name.equals(CAPABILITY);
                 LinuxCapability needed =
                         forPrograms ? LinuxCapability.SETFCAP : LinuxCapability.SYS_ADMIN;
-                require(caller.has(needed), Errno.EPERM, "this attribute needs CAP_" + needed);
+                require(
+                        caller.has(needed)
+                                || (name.equals(PACK_RULES)
+                                        && isOwnPrivateRoot(tables, row, caller)),
+                        Errno.EPERM,
+                        "this attribute needs CAP_" + needed);
             }
             case SYSTEM -> {
                 boolean symlink = row.attributes().type() == FileType.SYMLINK;
@@ -109,6 +121,16 @@ public final class Xattrs {
             }
             case USER -> requireMayChangeUser(tables, row, caller);
         }
+    }
+
+    /**
+     * The root of a private volume belongs to the volume's owner, and no member can change that.
+     */
+    private static boolean isOwnPrivateRoot(NamespaceTables tables, InodeRow row, Caller caller) {
+        return tables.volume(row.volume()) instanceof VolumeRow volume
+                && volume.isPrivate()
+                && volume.root().equals(row.id())
+                && row.attributes().uid() == caller.uid();
     }
 
     private static void requireMayChangeUser(NamespaceTables tables, InodeRow row, Caller caller) {

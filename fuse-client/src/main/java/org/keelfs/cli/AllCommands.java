@@ -26,6 +26,8 @@ import org.keelfs.cli.mount.PutCommand;
 import org.keelfs.cli.mount.TopCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
+import org.keelfs.cli.pack.LayoutCommand;
+import org.keelfs.cli.pack.PackCommand;
 import org.keelfs.cli.people.GroupCommand;
 import org.keelfs.cli.people.HostCommand;
 import org.keelfs.cli.people.LogInCommand;
@@ -61,6 +63,8 @@ import picocli.CommandLine.Command;
             LsCommand.class,
             DuCommand.class,
             QuotaCommand.class,
+            PackCommand.class,
+            LayoutCommand.class,
             BlockCommand.class,
             StatusCommand.class,
             DashboardCommand.class,

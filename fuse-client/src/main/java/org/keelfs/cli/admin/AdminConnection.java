@@ -470,4 +470,12 @@ public final class AdminConnection implements AutoCloseable {
     public void close() {
         transport.close();
     }
+
+    /** The names of the volumes that have a password. */
+    public List<String> ordinaryVolumes() throws InterruptedException {
+        return volume(VolumeRequest.newBuilder().setList(true).build()).getVolumesList().stream()
+                .filter(each -> each.getOwner().isEmpty())
+                .map(each -> each.getName())
+                .toList();
+    }
 }

@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
@@ -72,5 +73,14 @@ public final class AdminOptions {
 
     AdminConfig load() {
         return ConfigFile.load(config == null ? paths().admin() : config, AdminConfig.class);
+    }
+
+    /** A connection with the administrator's files of a host. Null: this user cannot read them. */
+    public static @Nullable AdminConnection tryConnect(InstallPaths paths) throws IOException {
+        AdminConfig found =
+                Files.isReadable(paths.admin())
+                        ? ConfigFile.load(paths.admin(), AdminConfig.class)
+                        : null;
+        return found != null && Files.isReadable(found.key()) ? new AdminConnection(found) : null;
     }
 }

@@ -5,7 +5,7 @@ import org.keelfs.config.Quantity;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Converters for options that take a time or a size above zero, in the units of settings. */
+/** Converters for options that take a time or a size, in the units of settings. */
 public final class UnitOptions {
     private UnitOptions() {}
 
@@ -22,6 +22,22 @@ public final class UnitOptions {
         @Override
         public Long convert(String text) {
             return parse(Quantity.SIZE, text, "1T");
+        }
+    }
+
+    /** An age such as {@code 7d}, in milliseconds. It may be zero. */
+    public static final class Age implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return text.matches("0[smhd]?") ? 0 : parse(Quantity.TIME, text, "3650d");
+        }
+    }
+
+    /** The size of a part of a chunk, bytes. It may be zero. */
+    public static final class PartSize implements ITypeConverter<Long> {
+        @Override
+        public Long convert(String text) {
+            return text.matches("0[BKM]?") ? 0 : parse(Quantity.SIZE, text, "64M");
         }
     }
 

@@ -16,9 +16,11 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
+import org.keelfs.client.pack.Packer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Parameters;
@@ -63,8 +65,19 @@ public final class GetCommand implements Callable<Integer> {
 
     private void copy(VolumeSession session, WritableByteChannel out) throws Exception {
         long size = session.files().attributes(name).size();
-        try (var progress = new Progress(name, size)) {
-            session.files().read(name, out, progress::onCopied);
+        try (Packer packer = session.packer()) {
+            try (var progress = new Progress(name, size)) {
+                session.files().read(name, out, packer, progress::onCopied);
+            }
+            String without = packer.degradedNodes();
+            if (!without.isEmpty()) {
+                System.err.println(
+                        Printable.of(
+                                "note: bytes of "
+                                        + name
+                                        + " were rebuilt from parity, without "
+                                        + without));
+            }
         }
     }
 

@@ -14,9 +14,13 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
 import org.keelfs.client.block.BlockDevices;
+import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Name;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs put}. */
@@ -28,6 +32,11 @@ import picocli.CommandLine.Parameters;
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
+    @Mixin ParityOptions parity = new ParityOptions();
+
+    @Option(names = "--dedup", description = "Store equal chunks once; needs --parity.")
+    boolean dedup;
+
     @Parameters(index = "0", paramLabel = "FILE", description = "File here; - is standard input.")
     String file = "";
 
@@ -36,6 +45,8 @@ public final class PutCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
+        parity.refuseAlone(dedup, "--dedup");
+        ErasureCode code = parity.code();
         try (ReadableByteChannel from = open();
                 var session = options.open();
                 var progress =
@@ -45,12 +56,39 @@ public final class PutCommand implements Callable<Integer> {
                 session.devices().requireUnused(path.getLast().toString());
             }
             try {
-                session.files().write(name, from, mode(), progress::onCopied);
+                if (code == null) {
+                    session.files()
+                            .write(
+                                    name,
+                                    mode(),
+                                    (inode, handle) ->
+                                            session.files()
+                                                    .copy(from, inode, handle, progress::onCopied));
+                } else {
+                    writePacked(session, code, from, progress);
+                }
             } catch (FsException e) {
                 throw VolumeFiles.naming(name, e);
             }
         }
         return ExitCode.OK;
+    }
+
+    private void writePacked(
+            VolumeSession session, ErasureCode code, ReadableByteChannel from, Progress progress)
+            throws IOException {
+        try (Packer packer = session.packer()) {
+            packer.requireNodes(code);
+            var upload =
+                    new PackedUpload(
+                            session, packer, new PackOptions(code, parity.lz4(), dedup, 0));
+            session.files()
+                    .write(
+                            name,
+                            mode(),
+                            (inode, handle) ->
+                                    upload.copy(from, inode, handle, progress::onCopied));
+        }
     }
 
     /** Permission bits of the local file, so that a private file stays private. */

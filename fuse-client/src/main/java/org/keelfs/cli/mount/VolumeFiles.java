@@ -20,6 +20,7 @@ import org.keelfs.client.api.Created;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.Opened;
+import org.keelfs.client.pack.Packer;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -30,7 +31,7 @@ import org.keelfs.model.Name;
  * Files of a volume by their paths, without a mount. Uses the same core as a mount. Does not follow
  * symbolic links. Used by one thread.
  */
-final class VolumeFiles {
+public final class VolumeFiles {
     private static final int BLOCK_BYTES = 1 << 20;
     private static final int O_RDONLY = 0;
     private static final int O_WRONLY = 1;
@@ -55,8 +56,13 @@ final class VolumeFiles {
     /** One entry of a listing. */
     record Listed(String name, Attributes attributes) {}
 
+    /** Writes the contents of a new file. */
+    interface FileFiller {
+        void fill(InodeId inode, long handle) throws IOException;
+    }
+
     /** Attributes of the file at a path. */
-    Attributes attributes(String path) {
+    public Attributes attributes(String path) {
         return resolve(components(path), path);
     }
 
@@ -121,11 +127,12 @@ final class VolumeFiles {
     }
 
     /**
-     * Copies the content of a file out.
+     * Copies the content of a file out, and checks the SHA-256 of its packs.
      *
      * @param onCopied gets the number of bytes so far
      */
-    void read(String path, WritableByteChannel to, LongConsumer onCopied) throws IOException {
+    void read(String path, WritableByteChannel to, Packer packer, LongConsumer onCopied)
+            throws IOException {
         Attributes at = attributes(path);
         if (at.isDirectory()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
@@ -136,14 +143,16 @@ final class VolumeFiles {
         Opened opened = files.open(call, at.inode(), O_RDONLY);
         try {
             ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
+            var check = new PackCheck(packer, call, at);
             long offset = 0;
             while (true) {
                 int length =
                         files.read(call, at.inode(), opened.handle(), offset, block.clear(), false);
                 if (length <= 0) {
+                    check.endChunk();
                     return;
                 }
-                block.position(0).limit(length);
+                check.add(block.position(0).limit(length));
                 while (block.hasRemaining()) {
                     to.write(block);
                 }
@@ -160,10 +169,8 @@ final class VolumeFiles {
      * durable, and replaces an older one.
      *
      * @param mode permission bits of the file
-     * @param onCopied gets the number of bytes so far
      */
-    void write(String path, ReadableByteChannel from, int mode, LongConsumer onCopied)
-            throws IOException {
+    void write(String path, int mode, FileFiller filler) throws IOException {
         List<Name> components = components(path);
         if (components.isEmpty()) {
             throw new FsException(Errno.EISDIR, path + " is a directory");
@@ -178,7 +185,7 @@ final class VolumeFiles {
         InodeId inode = created.entry().attributes().inode();
         long handle = created.opened().handle();
         try {
-            copy(from, inode, handle, onCopied);
+            filler.fill(inode, handle);
             files.fsync(call, inode, handle, false);
             name(inode, parent, components.getLast());
         } finally {
@@ -203,7 +210,7 @@ final class VolumeFiles {
     }
 
     /** Leaves out blocks of zeros: the holes of a sparse file take no space in the volume. */
-    private void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
+    void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
             throws IOException {
         ByteBuffer block = ByteBuffer.allocateDirect(BLOCK_BYTES);
         ByteBuffer zeros = ByteBuffer.allocateDirect(BLOCK_BYTES);
@@ -276,7 +283,8 @@ final class VolumeFiles {
         return at;
     }
 
-    @Nullable Attributes lookup(InodeId parent, Name name) {
+    /** Null: the directory has no such entry. */
+    public @Nullable Attributes lookup(InodeId parent, Name name) {
         try {
             Entry entry = files.lookup(call, parent, name);
             return entry.attributes();
@@ -289,7 +297,7 @@ final class VolumeFiles {
     }
 
     /** The names in a path from the root. A leading slash makes no difference. */
-    static List<Name> components(String path) {
+    public static List<Name> components(String path) {
         if (path.indexOf(UNDECODED) >= 0) {
             throw new FsException(Errno.EINVAL, "the path is not UTF-8; use a mount: " + path);
         }
@@ -311,7 +319,7 @@ final class VolumeFiles {
     }
 
     /** Adds the path to a refusal: the file system knows only inodes. */
-    static Exception naming(String path, FsException e) {
+    public static Exception naming(String path, FsException e) {
         if (!EnumSet.of(Errno.EACCES, Errno.EPERM, Errno.EROFS, Errno.EDQUOT).contains(e.errno())) {
             return e;
         }

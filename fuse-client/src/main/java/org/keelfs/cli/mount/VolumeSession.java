@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.InstallPaths;
@@ -14,24 +15,30 @@ import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
+import org.keelfs.model.SessionRights;
+import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import picocli.CommandLine.Option;
 
 /** A client without a mount, for one command. */
-final class VolumeSession implements AutoCloseable {
+public final class VolumeSession implements AutoCloseable {
     private static final int UMASK = 022;
 
     private final ClientStack stack;
+    private final Call call;
     private final VolumeFiles files;
     private final BlockDevices devices;
     private final TreeAccess access;
 
     /** Options of commands that work on the files of a volume. */
-    static final class Options {
+    public static final class Options {
         @Option(
                 names = "--dir",
                 paramLabel = "DIR",
@@ -54,7 +61,25 @@ final class VolumeSession implements AutoCloseable {
                 description = "Name of the volume; default: the one of the configuration.")
         @Nullable String volume;
 
-        VolumeSession open() throws IOException {
+        /** The files of this host. */
+        public InstallPaths paths() {
+            return InstallPaths.of(dir);
+        }
+
+        /** Whether a configuration or a volume is named. */
+        public boolean namesVolume() {
+            return config != null || volume != null;
+        }
+
+        /** The same options for a volume of this host, whoever has logged in. */
+        public Options ofHost(String name) {
+            var other = new Options();
+            other.config = paths().client();
+            other.volume = name;
+            return other;
+        }
+
+        public VolumeSession open() throws IOException {
             return open("(command)");
         }
 
@@ -62,6 +87,14 @@ final class VolumeSession implements AutoCloseable {
          * @param purpose names this client in {@code keelfs status}
          */
         VolumeSession open(String purpose) throws IOException {
+            return open(purpose, Map.of());
+        }
+
+        /**
+         * @param overrides settings that replace those of the configuration
+         */
+        public VolumeSession open(String purpose, Map<String, String> overrides)
+                throws IOException {
             LoginFiles login = LoginFiles.ofThisUser();
             if (config == null && dir == null && !login.isLoggedIn()) {
                 Path usual = InstallPaths.of(null).client();
@@ -78,6 +111,7 @@ final class VolumeSession implements AutoCloseable {
                             ? ClientSettings.of(login, volume)
                             : new ClientSettings(
                                     config == null ? InstallPaths.of(dir).client() : config);
+            overrides.forEach(settings::set);
             if (volume != null) {
                 settings.set("volume", volume);
             }
@@ -96,7 +130,7 @@ final class VolumeSession implements AutoCloseable {
     private VolumeSession(ClientStack stack) throws IOException {
         this.stack = stack;
         int pid = Math.toIntExact(ProcessHandle.current().pid());
-        var call = new Call(caller(), pid, UMASK, true);
+        this.call = new Call(caller(), pid, UMASK, true);
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
         this.access = new TreeAccess(stack.fileSystem(), files, call);
@@ -114,8 +148,29 @@ final class VolumeSession implements AutoCloseable {
         return devices;
     }
 
-    VolumeFiles files() {
+    public VolumeFiles files() {
         return files;
+    }
+
+    public FileSystem fileSystem() {
+        return stack.fileSystem();
+    }
+
+    /** The user of this command, for calls of the file system. */
+    public Call call() {
+        return call;
+    }
+
+    /** A new packer. The caller closes it. */
+    public Packer packer() {
+        return stack.packer();
+    }
+
+    /** Whether the server lets this session write a file. It lets the owner write with any mode. */
+    public boolean mayWrite(Attributes file) {
+        SessionRights rights = stack.fileSystem().rights();
+        return (rights.role() != VolumeRole.READER && rights.hasUid(file.uid()))
+                || stack.mayWrite(call, file.inode());
     }
 
     /** The user of this command. */

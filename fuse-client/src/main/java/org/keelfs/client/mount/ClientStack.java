@@ -408,6 +408,11 @@ public final class ClientStack implements AutoCloseable {
                 blockParts.io(), keeper.keys(), vfs.packed(), new SessionPacks(session), blocking);
     }
 
+    /** {@link CheckedFileSystem#mayWrite}. */
+    public boolean mayWrite(Call call, InodeId inode) {
+        return checked.mayWrite(call, inode);
+    }
+
     /** The block devices of the volume, for this user. */
     public BlockDevices devices(Call call) {
         return new BlockDevices(blockParts, call);

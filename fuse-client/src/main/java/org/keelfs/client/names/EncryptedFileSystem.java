@@ -331,6 +331,9 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 Errno.ERANGE,
                 "the attribute's name is too long");
         Xattrs.requireNamespace(name);
+        if (name.equals(Xattrs.PACK_RULES)) {
+            return name; // The server checks who sets it. The value is encrypted.
+        }
         FsException.require(
                 Xattrs.isOfUsers(name),
                 ofOthers,

@@ -388,6 +388,7 @@ final class ArchitectureTest {
             usesSiblings("cli", "host", "output");
             usesSiblings("cli", "admin", "host", "output");
             usesSiblings("cli", "mount", "admin", "host", "output");
+            usesSiblings("cli", "pack", "mount", "admin", "host", "output");
             usesSiblings("cli", "cluster", "admin", "host", "output");
         }
     }

@@ -1,0 +1,47 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.nio.channels.ReadableByteChannel;
+import java.util.function.LongConsumer;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.pack.PackImage;
+import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.InodeId;
+
+/** Fills a new file with packed chunks, several at a time. No replica is ever written. */
+record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
+    /**
+     * @param onCopied gets the number of bytes so far
+     */
+    void copy(ReadableByteChannel from, InodeId inode, long handle, LongConsumer onCopied)
+            throws IOException {
+        int chunkBytes = packer.chunkBytes();
+        try (var workers = new PackWorkers(packer)) {
+            long size = 0;
+            for (int length = chunkBytes; length == chunkBytes; ) {
+                PackImage image = workers.take();
+                length = image.readFrom(from);
+                if (length > 0) {
+                    long index = size / chunkBytes;
+                    size += length;
+                    extend(inode, handle, size);
+                    workers.start(
+                            image,
+                            () -> {
+                                var _ = packer.insert(session.call(), inode, index, options, image);
+                            });
+                    onCopied.accept(size);
+                }
+            }
+            workers.finish();
+        }
+    }
+
+    /** The server takes a pack only within the size that it knows. A quota refuses here. */
+    private void extend(InodeId inode, long handle, long size) {
+        var change = new AttributeChange(null, null, null, size, null, null, null, handle, false);
+        var _ = session.fileSystem().setAttributes(session.call(), inode, change);
+        session.fileSystem().fsync(session.call(), inode, handle, false);
+    }
+}

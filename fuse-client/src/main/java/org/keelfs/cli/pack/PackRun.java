@@ -1,0 +1,192 @@
+package org.keelfs.cli.pack;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.mount.PackWorkers;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.Progress;
+import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.cli.pack.PackTally.Omission;
+import org.keelfs.client.pack.PackImage;
+import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.Attributes;
+
+/**
+ * Packs the cold files of a volume by rules. One thread walks, and workers pack the chunks. Each
+ * chunk is committed on its own, so a run keeps no state and may end at any time.
+ */
+final class PackRun {
+    private final VolumeSession session;
+    private final Packer packer;
+    private final PackRuleSet rules;
+    private final PackTally tally;
+
+    /** Sizes of the files whose chunks have all gone to the workers. */
+    private long startedBytes;
+
+    /**
+     * @param isOmitted whether the tally has this file
+     */
+    private record ColdFile(
+            String path, Attributes attributes, PackRule rule, AtomicBoolean isOmitted) {}
+
+    PackRun(VolumeSession session, Packer packer, PackRuleSet rules, PackTally tally) {
+        this.session = session;
+        this.packer = packer;
+        this.rules = rules;
+        this.tally = tally;
+    }
+
+    /** Packs at or below a path. Throws for a failure that other files would meet too. */
+    void pack(String path) {
+        rules.rulesWithin(path).stream()
+                .map(PackRule::code)
+                .distinct()
+                .forEach(packer::requireNodes);
+        Map<String, Attributes> trees = trees(path);
+        var totalBytes = new AtomicLong();
+        if (new TerminalLine().isShown()) {
+            walk(trees, _ -> {}, file -> totalBytes.addAndGet(file.attributes.size()));
+        }
+        try (var progress = new Progress(path, totalBytes.get());
+                var workers = new PackWorkers(packer)) {
+            walk(trees, _ -> tally.omit(Omission.REFUSED), file -> start(file, workers, progress));
+            workers.finish();
+        }
+    }
+
+    private Map<String, Attributes> trees(String path) {
+        var trees = new LinkedHashMap<String, Attributes>();
+        for (String tree : rules.treesWithin(path)) {
+            try {
+                trees.put(tree, session.files().attributes(tree));
+            } catch (FsException e) {
+                switch (e.errno()) {
+                    case EACCES -> tally.omit(Omission.REFUSED);
+                    case ENOENT ->
+                            tally.fail(
+                                    tree
+                                            + ": the directory of this rule is gone; see `keelfs pack rule remove`");
+                    default -> throw e;
+                }
+            }
+        }
+        return trees;
+    }
+
+    private void walk(
+            Map<String, Attributes> trees, Consumer<String> onRefused, Consumer<ColdFile> action) {
+        var walk = new FileWalk(session, onRefused);
+        trees.forEach(
+                (tree, top) ->
+                        walk.visit(
+                                tree,
+                                top,
+                                (path, file) -> {
+                                    PackRule rule = Objects.requireNonNull(rules.ruleFor(path));
+                                    if (file.size() >= Math.max(1, rule.minSizeBytes())
+                                            && rule.isCold(file)) {
+                                        action.accept(
+                                                new ColdFile(
+                                                        path, file, rule, new AtomicBoolean()));
+                                    }
+                                }));
+    }
+
+    private void start(ColdFile file, PackWorkers workers, Progress progress) {
+        long size = file.attributes.size();
+        PackOptions options = file.rule.optionsFor(file.path);
+        attempt(
+                file,
+                () -> {
+                    // The server would refuse too, but only after the chunk was read.
+                    if (file.attributes.isSharedDevice() || !session.mayWrite(file.attributes)) {
+                        throw new FsException(Errno.EACCES);
+                    }
+                    FileWalk.forEachChunk(
+                            session,
+                            packer,
+                            file.attributes,
+                            index -> {
+                                long offset = index * packer.chunkBytes();
+                                // Otherwise each run would open the short last chunk of each file
+                                // again.
+                                if (size - offset >= options.bytesMin()) {
+                                    PackImage image = workers.take();
+                                    workers.start(
+                                            image,
+                                            () ->
+                                                    attempt(
+                                                            file,
+                                                            () ->
+                                                                    pack(
+                                                                            file, index, options,
+                                                                            image)));
+                                    progress.onCopied(startedBytes + offset);
+                                }
+                            });
+                });
+        workers.throwFailure();
+        startedBytes += size;
+        progress.onCopied(startedBytes);
+    }
+
+    private void pack(ColdFile file, long index, PackOptions options, PackImage image) {
+        if (file.rule.afterMs() == 0 || file.rule.isCold(present(file))) {
+            tally.add(packer.pack(session.call(), file.attributes.inode(), index, options, image));
+        } else {
+            omit(file, Omission.CHANGED);
+        }
+    }
+
+    private Attributes present(ColdFile file) {
+        return session.fileSystem()
+                .getAttributes(session.call(), file.attributes.inode())
+                .attributes();
+    }
+
+    /** Counts a failure of one file, and throws all others. */
+    private void attempt(ColdFile file, Runnable step) {
+        try {
+            step.run();
+        } catch (FsException e) {
+            switch (e.errno()) {
+                case EACCES, EPERM -> omit(file, Omission.REFUSED);
+                case ENOENT, ESTALE -> omit(file, Omission.CHANGED);
+                case EAGAIN, EIO -> {
+                    if (hasChanged(file)) {
+                        omit(file, Omission.CHANGED);
+                    } else if (!file.isOmitted.getAndSet(true)) {
+                        tally.fail(file.path + ": " + e.getMessage());
+                    }
+                }
+                default -> throw e;
+            }
+        }
+    }
+
+    /** EAGAIN comes from a writer, and also from nodes that fail. The ctime tells them apart. */
+    private boolean hasChanged(ColdFile file) {
+        try {
+            return present(file).ctimeNs() != file.attributes.ctimeNs();
+        } catch (FsException e) {
+            if (e.errno() != Errno.ENOENT && e.errno() != Errno.ESTALE) {
+                throw e;
+            }
+            return true;
+        }
+    }
+
+    private void omit(ColdFile file, Omission why) {
+        if (!file.isOmitted.getAndSet(true)) {
+            tally.omit(why);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+package org.keelfs.cli.pack;
+
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.mount.VolumeFiles;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.client.pack.Packer;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.report.Units;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs pack status}. */
+@Command(name = "status", description = "Shows the space that packs save.")
+final class PackStatusCommand implements Callable<Integer> {
+    private static final long SECTOR = SectorRun.SECTOR_BYTES;
+
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "PATH",
+            description =
+                    "Path in the volume; default: the cluster for an administrator, else the volume.")
+    @Nullable String path;
+
+    @Option(names = "--json", description = "Print one JSON object.")
+    boolean json;
+
+    /**
+     * The names of the fields are part of the JSON output.
+     *
+     * @param scope a path, or "cluster"
+     * @param replicaBytes that the data would take as replicas
+     * @param storedBytes that its fragments take
+     * @param refusedFiles files and directories that the sums lack
+     */
+    private record Savings(
+            String scope,
+            long dataBytes,
+            long replicaBytes,
+            long storedBytes,
+            long savedBytes,
+            long refusedFiles) {}
+
+    /** The sums of a walk. A shared pack counts in equal parts for its chunks. */
+    private static final class PackSums {
+        long dataBytes;
+        long replicaBytes;
+        long storedBytes;
+        long refusedFiles;
+
+        void add(PackRow pack) {
+            dataBytes += pack.form().dataSectors() * SECTOR;
+            replicaBytes += pack.form().dataSectors() * SECTOR * pack.replicas();
+            storedBytes += pack.form().storedSectors() * SECTOR / Math.max(1, pack.references());
+        }
+    }
+
+    @Override
+    public Integer call() throws Exception {
+        Savings savings = ofTree(PackRuleSet.normalize(path == null ? "/" : path));
+        if (json) {
+            JsonOutput.print(savings);
+            return ExitCode.OK;
+        }
+        var table = new Table().right("PACKED DATA", "AS REPLICAS", "STORED", "SAVED").left("OF");
+        table.add(
+                Units.bytes(savings.dataBytes),
+                Units.bytes(savings.replicaBytes),
+                Units.bytes(savings.storedBytes),
+                (savings.savedBytes < 0 ? "-" : "") + Units.bytes(Math.abs(savings.savedBytes)),
+                savings.scope);
+        table.print();
+        if (savings.refusedFiles > 0) {
+            System.err.println(
+                    "note: the sums lack "
+                            + Plural.of(savings.refusedFiles, "path")
+                            + " that you may not read");
+        }
+        return ExitCode.OK;
+    }
+
+    private Savings ofTree(String top) throws Exception {
+        var sums = new PackSums();
+        try (var session = options.open("(pack status)", FileWalk.SETTINGS);
+                Packer packer = session.packer()) {
+            new FileWalk(session, _ -> sums.refusedFiles++)
+                    .visit(
+                            top,
+                            FileWalk.top(session, top),
+                            (_, file) -> add(session, packer, file, sums));
+        } catch (FsException e) {
+            throw VolumeFiles.naming(top, e);
+        }
+        return new Savings(
+                top,
+                sums.dataBytes,
+                sums.replicaBytes,
+                sums.storedBytes,
+                sums.replicaBytes - sums.storedBytes,
+                sums.refusedFiles);
+    }
+
+    private static void add(VolumeSession session, Packer packer, Attributes file, PackSums sums) {
+        if (file.isSharedDevice()) {
+            return;
+        }
+        try {
+            FileWalk.forEachChunk(
+                    session,
+                    packer,
+                    file,
+                    index -> {
+                        if (packer.places(session.call(), file.inode(), index).pack()
+                                instanceof PackRow pack) {
+                            sums.add(pack);
+                        }
+                    });
+        } catch (FsException e) {
+            switch (e.errno()) {
+                case EACCES, EPERM -> sums.refusedFiles++;
+                case ENOENT, ESTALE -> {} // The file was removed meanwhile.
+                default -> throw e;
+            }
+        }
+    }
+}

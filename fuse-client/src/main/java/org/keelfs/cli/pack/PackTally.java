@@ -1,0 +1,94 @@
+package org.keelfs.cli.pack;
+
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import org.keelfs.base.Plural;
+import org.keelfs.client.pack.PackResult;
+import org.keelfs.report.Units;
+
+/** Counts what a run does. Thread-safe. */
+final class PackTally {
+    /** Failures that are named. The others are only counted. */
+    private static final int NAMED_MAX = 10;
+
+    /** Why a file is not packed, or only in part. */
+    enum Omission {
+        CHANGED,
+        REFUSED,
+        FAILED
+    }
+
+    /**
+     * The result of a run. The names of the fields are part of the JSON output.
+     *
+     * @param dataBytes of the chunks that this run has packed or deduplicated
+     * @param storedBytes of the fragments that this run has written
+     * @param refusedFiles with the directories that may not be listed
+     * @param failures the first ones, each with its path
+     */
+    record RunSummary(
+            long packedChunks,
+            long deduplicatedChunks,
+            long alreadyPackedChunks,
+            long dataBytes,
+            long storedBytes,
+            long changedFiles,
+            long refusedFiles,
+            long failedFiles,
+            List<String> failures) {
+        /** One line, and a second one if files were left out. */
+        String text() {
+            String done =
+                    "%s packed, %d deduplicated, %d packed before: %s of data in %s"
+                            .formatted(
+                                    Plural.of(packedChunks, "chunk"),
+                                    deduplicatedChunks,
+                                    alreadyPackedChunks,
+                                    Units.bytes(dataBytes),
+                                    Units.bytes(storedBytes));
+            return changedFiles + refusedFiles + failedFiles == 0
+                    ? done
+                    : done
+                            + "%nfiles left out: %d changed meanwhile, %d may not be packed, %d failed"
+                                    .formatted(changedFiles, refusedFiles, failedFiles);
+        }
+    }
+
+    private final Map<PackResult.Fate, Long> chunks = new EnumMap<>(PackResult.Fate.class);
+    private final Map<Omission, Long> files = new EnumMap<>(Omission.class);
+    private final List<String> failures = new ArrayList<>();
+    private long dataBytes;
+    private long storedBytes;
+
+    synchronized void add(PackResult result) {
+        chunks.merge(result.fate(), 1L, Long::sum);
+        dataBytes += result.dataBytes();
+        storedBytes += result.storedBytes();
+    }
+
+    synchronized void omit(Omission why) {
+        files.merge(why, 1L, Long::sum);
+    }
+
+    synchronized void fail(String line) {
+        omit(Omission.FAILED);
+        if (failures.size() < NAMED_MAX) {
+            failures.add(line);
+        }
+    }
+
+    synchronized RunSummary summary() {
+        return new RunSummary(
+                chunks.getOrDefault(PackResult.Fate.PACKED, 0L),
+                chunks.getOrDefault(PackResult.Fate.DEDUPLICATED, 0L),
+                chunks.getOrDefault(PackResult.Fate.ALREADY_PACKED, 0L),
+                dataBytes,
+                storedBytes,
+                files.getOrDefault(Omission.CHANGED, 0L),
+                files.getOrDefault(Omission.REFUSED, 0L),
+                files.getOrDefault(Omission.FAILED, 0L),
+                List.copyOf(failures));
+    }
+}

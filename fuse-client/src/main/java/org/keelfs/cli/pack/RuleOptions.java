@@ -1,0 +1,61 @@
+package org.keelfs.cli.pack;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.cli.admin.UnitOptions;
+import org.keelfs.cli.mount.ParityOptions;
+import org.keelfs.model.ErasureCode;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The options that make a rule. */
+final class RuleOptions {
+    /** The labels and the index of a smaller pack would take much of the saving. */
+    private static final long MIN_SIZE_BYTES = 1 << 20;
+
+    @Mixin ParityOptions parity = new ParityOptions();
+
+    @Option(
+            names = "--after",
+            paramLabel = "TIME",
+            converter = UnitOptions.Age.class,
+            description =
+                    "Only files that have not changed for this time; default: 7d for a rule, else 0s.")
+    @Nullable Long afterMs;
+
+    @Option(
+            names = "--dedup",
+            paramLabel = "PATTERN",
+            arity = "0..1",
+            fallbackValue = "*",
+            description =
+                    "Store equal chunks once, in files with such a name; default: all files. May be repeated.")
+    List<String> dedup = new ArrayList<>();
+
+    @Option(
+            names = "--min-size",
+            paramLabel = "SIZE",
+            converter = UnitOptions.PartSize.class,
+            description = "Chunks with less data keep their replicas; default: 1M.")
+    @Nullable Long minSizeBytes;
+
+    /** Null: no code is given. Then all other options are refused. */
+    @Nullable PackRule rule(String directory, Duration defaultAfter) {
+        parity.refuseAlone(afterMs != null, "--after");
+        parity.refuseAlone(!dedup.isEmpty(), "--dedup");
+        parity.refuseAlone(minSizeBytes != null, "--min-size");
+        ErasureCode code = parity.code();
+        return code == null
+                ? null
+                : new PackRule(
+                        directory,
+                        Objects.requireNonNullElse(afterMs, defaultAfter.toMillis()),
+                        code.toString(),
+                        parity.lz4(),
+                        dedup,
+                        Objects.requireNonNullElse(minSizeBytes, MIN_SIZE_BYTES));
+    }
+}
