@@ -23,6 +23,9 @@ public interface PackTables {
 
     PackTotals totals();
 
+    /** Adds a difference to the sums, for a repair. */
+    void correctTotals(PackTotals difference);
+
     @Nullable PackedChunkRow packed(ChunkId id);
 
     /** Packed chunks with an id greater than this, at most {@code limit}. */

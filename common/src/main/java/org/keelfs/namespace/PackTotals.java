@@ -19,4 +19,13 @@ public record PackTotals(long packs, long dataSectors, long replicaSectors, long
                 replicaSectors + data * pack.replicas(),
                 storedSectors + sign * pack.form().storedSectors());
     }
+
+    /** The sums with others added (1) or taken away (-1). */
+    public PackTotals plus(PackTotals other, int sign) {
+        return new PackTotals(
+                packs + sign * other.packs,
+                dataSectors + sign * other.dataSectors,
+                replicaSectors + sign * other.replicaSectors,
+                storedSectors + sign * other.storedSectors);
+    }
 }

@@ -228,4 +228,53 @@ public sealed interface RowRepair {
             return true;
         }
     }
+
+    /** As {@link References}, for a packed chunk. */
+    record PackedReferences(ChunkId chunk, int found, int count) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            PackedChunkRow row = tables.packs().packed(chunk);
+            if (row == null || row.references() != found) {
+                return false;
+            }
+            tables.packs().putPacked(row.withReferences(count));
+            return true;
+        }
+    }
+
+    /** As {@link References}, for a pack. */
+    record PackReferences(long pack, int found, int count) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            PackRow row = tables.packs().pack(pack);
+            if (row == null || row.references() != found) {
+                return false;
+            }
+            tables.packs().putPack(row.withReferences(count));
+            return true;
+        }
+    }
+
+    /** Writes the index entries of a pack again. */
+    record PackIndexes(long pack) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            PackRow row = tables.packs().pack(pack);
+            if (row == null) {
+                return false;
+            }
+            tables.packs().deletePack(pack);
+            tables.packs().putPack(row);
+            return true;
+        }
+    }
+
+    /** Corrects the sums over all packs by a difference. */
+    record PackSums(PackTotals difference) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            tables.packs().correctTotals(difference);
+            return true;
+        }
+    }
 }

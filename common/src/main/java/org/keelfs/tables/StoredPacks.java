@@ -118,6 +118,11 @@ final class StoredPacks implements PackTables {
                 in.getPacks(), in.getDataSectors(), in.getReplicaSectors(), in.getStoredSectors());
     }
 
+    @Override
+    public void correctTotals(PackTotals difference) {
+        putTotals(totals().plus(difference, 1));
+    }
+
     private void putTotals(PackTotals sums) {
         keys.put(
                 Family.PACK,

@@ -91,6 +91,7 @@ final class CheckRun implements Runnable {
                             long rows =
                                     tables.counter(Counter.LIVE_INODES)
                                             + tables.counter(Counter.LIVE_CHUNKS);
+                            rows += tables.packs().totals().packs();
                             report.begin(
                                     "metadata", 2 * rows + tables.counter(Counter.LIVE_INODES));
                             new TableCheck(tables, parts.clock(), report, found::add).run();

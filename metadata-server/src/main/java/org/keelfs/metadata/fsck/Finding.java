@@ -12,7 +12,7 @@ import org.keelfs.namespace.UsageRecount;
  * A mistake that a check has found.
  *
  * @param inode the file or directory, or null
- * @param chunk the chunk, or null
+ * @param chunk the chunk or the pack, or null
  * @param detail what is wrong, as half a sentence
  * @param repair the change of the tables that repairs it; null when no such change does
  * @param onlyVersionsDiffer all replicas are intact, but some have other versions of sectors
@@ -32,6 +32,13 @@ record Finding(
             String detail,
             @Nullable RowRepair repair) {
         this(kind, inode, chunk, detail, repair, false);
+    }
+
+    /** A wrong number of references. Without any reference there is no repair. */
+    static Finding ofReferences(
+            @Nullable InodeId inode, ChunkId chunk, String detail, @Nullable RowRepair repair) {
+        return new Finding(
+                repair == null ? Kind.UNUSED_CHUNK : Kind.REFERENCES, inode, chunk, detail, repair);
     }
 
     /** A usage sum that differs from its recount. */
@@ -72,6 +79,8 @@ record Finding(
         /** A chunk with a wrong number of references. */
         REFERENCES,
         COUNTER,
+        /** An index of the packs that contradicts a row. */
+        INDEX,
         /** A wrong sum of bytes or files, which quotas and {@code keelfs du} use. */
         USAGE,
 

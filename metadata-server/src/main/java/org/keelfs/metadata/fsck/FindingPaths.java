@@ -15,6 +15,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 
@@ -28,9 +29,10 @@ final class FindingPaths {
 
     private final Tables tables;
     private final TableCheck.Steps steps;
+    private final boolean wantsPacks;
     private final Map<InodeId, InodeName> links = new HashMap<>();
 
-    /** The files of chunks that were cloned, or that left their first file. */
+    /** The files of packs, and of chunks that were cloned or that left their first file. */
     private final Map<ChunkId, Set<InodeId>> files = new HashMap<>();
 
     /** One name of an inode. */
@@ -50,6 +52,8 @@ final class FindingPaths {
                 wanted.add(finding.inode());
             }
         }
+        this.wantsPacks =
+                files.keySet().stream().anyMatch(id -> tables.packs().pack(id.value()) != null);
         if (!files.isEmpty()) {
             forEachInode(this::searchChunks);
             files.values().forEach(wanted::addAll);
@@ -76,13 +80,20 @@ final class FindingPaths {
         do {
             entries = tables.chunkMapFrom(file.id(), next, TableCheck.PAGE);
             for (ChunkMapEntry entry : entries) {
-                Set<InodeId> found = files.get(entry.chunk());
-                if (found != null) {
-                    found.add(file.id());
+                note(entry.chunk(), file);
+                if (wantsPacks) {
+                    note(new ChunkId(Packs.at(tables, file.id(), entry.index())), file);
                 }
                 next = entry.index() + 1;
             }
         } while (entries.size() == TableCheck.PAGE);
+    }
+
+    private void note(ChunkId id, InodeRow file) {
+        Set<InodeId> found = files.get(id);
+        if (found != null) {
+            found.add(file.id());
+        }
     }
 
     private void searchNames(InodeRow directory, Set<InodeId> wanted) {

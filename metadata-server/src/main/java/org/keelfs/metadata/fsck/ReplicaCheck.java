@@ -166,6 +166,7 @@ final class ReplicaCheck {
                     if (file == null
                             || volume == null
                             || row.origin() != null
+                            || row.pack() != 0
                             || file.attributes().isSharedDevice()) {
                         return false;
                     }

@@ -71,8 +71,12 @@ final class TableCheck {
                     }
                 });
         countRemovedPositions();
+        var packs = new PackTableCheck(tables.packs(), steps, out);
         forEachChunk(
                 row -> {
+                    if (row.pack() != 0) {
+                        packs.onReference(row.inode(), row.id(), row.pack());
+                    }
                     ChunkId origin = row.origin();
                     if (origin != null) {
                         references.add(origin.value());
@@ -81,6 +85,7 @@ final class TableCheck {
                 });
         long inodes = forEachInode(this::checkNames);
         long chunks = forEachChunk(this::checkReferences);
+        packs.run(references);
         checkCounter(Counter.LIVE_INODES, inodes);
         checkCounter(Counter.LIVE_CHUNKS, chunks);
     }
@@ -286,14 +291,11 @@ final class TableCheck {
     private void checkReferences(ChunkRow row) {
         int found = references.of(row.id().value());
         if (found != row.references() && !EarlyChunks.contains(tables, row)) {
-            String detail = "%s has %s and should have %d";
             out.accept(
-                    new Finding(
-                            found == 0 ? Kind.UNUSED_CHUNK : Kind.REFERENCES,
+                    Finding.ofReferences(
                             row.inode(),
                             row.id(),
-                            detail.formatted(
-                                    row.id(), Plural.of(row.references(), "reference"), found),
+                            PackTableCheck.counted(row.id().toString(), row.references(), found),
                             found == 0
                                     ? null
                                     : new RowRepair.References(row.id(), row.references(), found)));
