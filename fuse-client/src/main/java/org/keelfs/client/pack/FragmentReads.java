@@ -80,6 +80,9 @@ final class FragmentReads implements AutoCloseable {
                     return true;
                 }
             } while (places.nodes(pending()).stream().anyMatch(io::isTransferring));
+            for (int left = pending(); left != 0; left &= left - 1) {
+                pack.onFailed(Integer.numberOfTrailingZeros(left));
+            }
             return false;
         } catch (InterruptedException e) {
             throw PackParts.interrupted();

@@ -127,16 +127,30 @@ final class OpenPack {
         failedNs.set(fragment, System.nanoTime() | 1);
     }
 
-    /** A bit for each fragment that has failed lately, or whose node has. */
+    /** A bit for each fragment that is asked last: it has failed lately, or its node is late. */
     int avoided(Places now) {
-        int mask = 0;
-        for (int i = 0; i < failedNs.length(); i++) {
-            mask |=
-                    isRecent(failedNs.get(i)) || parts.io().isSuspect(now.fragment(i).node())
-                            ? 1 << i
-                            : 0;
-        }
-        return mask;
+        int suspects =
+                where(
+                        i ->
+                                isRecent(failedNs.get(i))
+                                        || parts.io().isSuspect(now.fragment(i).node()));
+        // With so many late nodes the cluster is busy, and degraded reads would add to that.
+        return Integer.bitCount(suspects) > now.row.form().code().parity()
+                ? suspects & failed(now)
+                : suspects;
+    }
+
+    /** A bit for each fragment that is damaged, or whose node is down and not just late. */
+    int failed(Places now) {
+        return where(
+                i ->
+                        isRecent(failedNs.get(i))
+                                || !now.holders.get(i).getAlive()
+                                || parts.io().isSilent(now.fragment(i).node()));
+    }
+
+    private int where(java.util.function.IntPredicate holds) {
+        return IntStream.range(0, failedNs.length()).filter(holds).map(i -> 1 << i).sum();
     }
 
     private static boolean isRecent(long ns) {

@@ -164,7 +164,9 @@ public final class Packer implements AutoCloseable {
                 });
     }
 
-    /** {@link FragmentIo#degradedNodes}. */
+    /**
+     * The nodes whose bytes reads of this client have rebuilt from parity, as text. Empty: none.
+     */
     public String degradedNodes() {
         return parts.io().degradedNodes();
     }

@@ -243,7 +243,7 @@ final class StripeReader {
             for (int sources = others; sources != 0; sources = (sources - 1) & others) {
                 if (Integer.bitCount(sources) == k
                         && decrypt(reads.decode(sources, needed), wanted) < 0) {
-                    for (int left = good & ~sources; left != 0; left &= left - 1) {
+                    for (int left = (good | needed) & ~sources; left != 0; left &= left - 1) {
                         pack.onFailed(Integer.numberOfTrailingZeros(left));
                     }
                     onRebuilt(places, needed);
@@ -255,8 +255,9 @@ final class StripeReader {
         }
     }
 
-    private void onRebuilt(OpenPack.Places places, int missing) {
-        if (missing != 0 && !isCheck) {
+    private void onRebuilt(OpenPack.Places places, int rebuilt) {
+        int missing = isCheck ? 0 : rebuilt & pack.failed(places);
+        if (missing != 0) {
             io.onDegraded(places.row().id(), places.nodes(missing));
             pack.refreshLater();
         }

@@ -55,6 +55,11 @@ public final class FragmentIo {
         return nodes.isSuspect(node);
     }
 
+    /** Whether the last call to the node got no answer. */
+    public boolean isSilent(NodeId node) {
+        return nodes.isSilent(node);
+    }
+
     /** Whether bytes are on their way over a slow link. Another node would be no faster. */
     public boolean isTransferring(NodeId node) {
         return nodes.isTransferring(node);

@@ -111,6 +111,11 @@ public final class NodeConnections implements AutoCloseable {
                                         .anyMatch(other -> other.link.isTransferring())));
     }
 
+    /** Whether the last call to the node got no answer. */
+    boolean isSilent(NodeId node) {
+        return links.get(node) instanceof Dialed dialed && dialed.link.isSilent();
+    }
+
     boolean isSuspect(NodeId node) {
         Dialed dialed = links.get(node);
         return dialed == null || dialed.link.isSuspect();

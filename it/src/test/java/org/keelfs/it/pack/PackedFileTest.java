@@ -21,6 +21,7 @@ import org.keelfs.client.pack.PackResult;
 import org.keelfs.client.pack.PackResult.Fate;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.StoreDamage;
 
 /** Programs on a mount use packed files, and compare them with twins on the local disk. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -131,9 +132,11 @@ final class PackedFileTest {
         create("degraded", 5);
         pack("degraded", LZ4);
         List<String> nodes = host.places("degraded", 0).fragmentNodes();
+        assertSmallRead(900);
         try {
             cluster.kill9(nodes.get(0));
             cluster.kill9(nodes.get(2));
+            assertSmallRead(300);
             assertSame("degraded");
             assertTrue(cluster.log("mount1").contains("rebuilt from parity"));
             FsException refused =
@@ -144,5 +147,14 @@ final class PackedFileTest {
         } finally {
             cluster.up();
         }
+    }
+
+    private void assertSmallRead(int sector) {
+        double before = StoreDamage.metric(cluster, "mount1", "keelfs_rpc_bytes");
+        sh(
+                "dd if=degraded bs=4K skip=%d count=1 iflag=direct status=none | cmp -n 4096 - $TWINS/degraded 0 %d"
+                        .formatted(sector, sector * 4096));
+        double moved = StoreDamage.metric(cluster, "mount1", "keelfs_rpc_bytes") - before;
+        assertTrue(moved > 4096 && moved < 300_000, moved + " bytes");
     }
 }
