@@ -68,9 +68,11 @@ final class PackedFileTest {
     /** Text, random bytes, a hole, and an end inside a sector. */
     private void create(String name, int randomMib) {
         sh(
-                "(cd $TWINS; seq 400000 > N; head -c %dM /dev/urandom >> N; truncate -s +1M N; seq 999 >> N); cp --sparse=always $TWINS/N N; sync N"
+                "cd $TWINS; seq 400000 > $0; head -c %dM /dev/urandom >> $0; truncate -s +2M $0; seq 999 >> $0"
                         .formatted(randomMib)
-                        .replaceAll("\\bN\\b", name));
+                        .replace("$0", name));
+        // The mount would keep its own writes in its cache, and read no pack.
+        cluster.admin("put", directory.resolve(name).toString(), name).orThrow();
     }
 
     /** Compares in the mount, and in a client without a cache. */
@@ -116,7 +118,9 @@ final class PackedFileTest {
     @Test
     void clonesAndEqualFilesShareAPackUntilOneIsWritten() {
         create("first", 20);
-        both("cp first clone; dd if=first of=equal bs=4K conv=sparse status=none; sync equal");
+        both("cp first clone");
+        sh("cp $TWINS/first $TWINS/equal");
+        cluster.admin("put", directory.resolve("equal").toString(), "equal").orThrow();
         PackOptions dedup = PackHost.options("4+2", false, true);
         assertEquals(List.of(Fate.PACKED), pack("first", dedup));
         assertEquals(List.of(Fate.DEDUPLICATED), pack("equal", dedup));
