@@ -31,6 +31,10 @@ groups:
         expr: sum(keelfs_cluster_under_replicated_chunks) > 0
         for: 10m
         annotations: { summary: "Under-replicated chunks: {{ $value }}" }
+      - alert: KeelfsPacksMissFragments
+        expr: keelfs_cluster_packs{kind=~"degraded|unreadable"} > 0
+        for: 10m
+        annotations: { summary: "Packs that are {{ $labels.kind }}: {{ $value }}" }
       - alert: KeelfsSpace
         expr: keelfs_cluster_space_bytes{kind="free"} / ignoring(kind) keelfs_cluster_space_bytes{kind="total"} < 0.2
         annotations: { summary: "{{ $value | humanizePercentage }} of all space is free" }

@@ -81,6 +81,9 @@ function showFigures(view) {
   $('space').textContent = `${bytes(view.usedBytes)} of ${bytes(view.totalBytes)}`;
   $('space-used').value = view.totalBytes ? view.usedBytes / view.totalBytes : 0;
   $('full').textContent = view.daysLeft === null ? 'Use does not grow, or is not known yet' : `Full in about ${days(view.daysLeft)}`;
+  const packs = view.cluster.packs;
+  $('packs').hidden = packs.packs === 0;
+  $('packs').textContent = `${bytes(Math.max(0, packs.savedBytes))} saved by ${plural(packs.packs, 'pack')}`;
   for (const kind of KINDS) {
     const now = view.operations[kind] ?? { perSecond: 0, bytesPerSecond: 0, p50Ms: 0, p99Ms: 0 };
     const moves = kind === 'read' || kind === 'write';

@@ -54,6 +54,14 @@ public enum Metric {
             "keelfs_cluster_under_replicated_chunks",
             "Under-replicated chunks, by replicas left",
             "left"),
+    CLUSTER_PACKS(
+            "keelfs_cluster_packs",
+            "Packs: all, degraded (miss fragments), unreadable, crowded (on one host)",
+            "kind"),
+    CLUSTER_PACKED(
+            "keelfs_cluster_packed_bytes",
+            "Space of packs: data, stored in fragments, and saved against replicas",
+            "kind"),
     CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems that keelfs status names; 0: healthy"),
     CLUSTER_HEALING(
             "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),

@@ -59,7 +59,8 @@ public interface RpcAuthority {
                         case QUOTA_NOTICE -> false;
                         case FIND_LEADER -> true;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
-                        case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, RAFT -> false;
+                        case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, REBUILD, RAFT ->
+                                false;
                     };
 
     /** Rules of the Raft port of a metadata server. */
@@ -71,7 +72,7 @@ public interface RpcAuthority {
                     switch (method) {
                         case SECTORS ->
                                 role.opensSessions() || role == Role.NODE || role == Role.METADATA;
-                        case DROP_CHUNKS, MOVE_CHUNK -> role == Role.METADATA;
+                        case DROP_CHUNKS, MOVE_CHUNK, REBUILD -> role == Role.METADATA;
                         case DIAGNOSE -> role == Role.ADMIN;
                         default -> false;
                     };

@@ -117,6 +117,8 @@ public enum RpcMethod {
     BEGIN_PACK(221),
     /** CommitPackRequest, CommitPackReply. */
     COMMIT_PACK(222),
+    /** Metadata server to node: RebuildRequest, RebuildReply. */
+    REBUILD(230),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

@@ -252,7 +252,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         NodeLinks links = links(nodes);
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
-        Healer healer = healer(base, nodes, links, layouts, issuer);
+        Healer healer = healer(base, nodes, links, layouts, issuer, epochs);
         var packing = new Packing(context, epochs, nodes, table, issuer);
         var garbage = garbage(base, nodes, epochs, fencer, healer, packing);
         var gate = new SessionGate(log, leases, audit);
@@ -365,7 +365,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 fencer,
                 healer::needs,
                 healer::lost,
-                packing::isPending);
+                id -> packing.isPending(id) || healer.packs().isPending(id));
     }
 
     private long heartbeatNs() {
@@ -446,7 +446,12 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private Healer healer(
-            Base base, NodeTable nodes, NodeLinks links, Layouts layouts, CapabilityIssuer issuer) {
+            Base base,
+            NodeTable nodes,
+            NodeLinks links,
+            Layouts layouts,
+            CapabilityIssuer issuer,
+            Epochs epochs) {
         return new Healer(
                 base.log(),
                 base.executor(),
@@ -455,6 +460,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 links,
                 layouts,
                 issuer,
+                epochs,
                 config.healAfterMs());
     }
 

@@ -84,6 +84,7 @@ public final class RunningNode implements AutoCloseable {
     private final DropService drops;
     private final SectorService sectors;
     private final ReplicaPuller mover;
+    private final BufferPool pool;
     private final Meters metrics;
 
     /**
@@ -98,7 +99,7 @@ public final class RunningNode implements AutoCloseable {
             var identity = identity(config);
             Files.createDirectories(config.dataDir());
             open.push(StoreLock.acquire(config.dataDir()));
-            var pool = new BufferPool("sectors", (long) config.readBufferMib() << 20);
+            this.pool = new BufferPool("sectors", (long) config.readBufferMib() << 20);
             open.push(pool);
             var index =
                     new ChunkIndex(
@@ -326,6 +327,7 @@ public final class RunningNode implements AutoCloseable {
                 request.reply(DropChunksReply.getDefaultInstance());
             }
             case MOVE_CHUNK -> mover.onOrder(request);
+            case REBUILD -> mover.onRebuild(request, pool);
             case DIAGNOSE -> startThread("diagnosis", () -> diagnose(request));
             default -> request.fail(RpcStatus.REFUSED, "not a call for a storage node");
         }

@@ -14,10 +14,12 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.placement.MoveChooser;
@@ -66,6 +68,7 @@ public final class Healer {
     private final NodeTable nodes;
     private final long afterMs;
     private final MoveDriver driver;
+    private final PackHealer packs;
     private final LostRanges lostRanges = new LostRanges();
     private final HealingProgress progress = new HealingProgress();
 
@@ -98,6 +101,7 @@ public final class Healer {
             NodeLinks links,
             Layouts layouts,
             CapabilityIssuer issuer,
+            Epochs epochs,
             long afterMs) {
         this.log = log;
         this.executor = executor;
@@ -108,6 +112,17 @@ public final class Healer {
                 new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
         this.dueNs = clock.nanoTime();
         this.reviewNs = dueNs;
+        var context = new ServiceContext(log, executor, clock);
+        // Only a round of the chunks ends the progress, and forgets replaced stores.
+        this.packs =
+                new PackHealer(
+                        context,
+                        nodes,
+                        links,
+                        issuer,
+                        epochs,
+                        progress,
+                        () -> dueNs = clock.nanoTime());
     }
 
     /**
@@ -144,6 +159,11 @@ public final class Healer {
         }
     }
 
+    /** The healing of packs. */
+    public PackHealer packs() {
+        return packs;
+    }
+
     /** Sectors without a good copy. */
     public LostRanges lostRanges() {
         return lostRanges;
@@ -172,9 +192,9 @@ public final class Healer {
         }
     }
 
-    /** Chunks that are being moved now. */
+    /** Chunks that are being moved now, and fragments that are being rebuilt. */
     public int movingChunks() {
-        return moving.size();
+        return moving.size() + packs.rebuildingCount();
     }
 
     /** The present healing. */
@@ -185,6 +205,7 @@ public final class Healer {
     /** Limit for each node that copies; 0: healing is paused. Copies in progress go on. */
     public void setRate(long newBytesPerSecond) {
         bytesPerSecond = newBytesPerSecond;
+        packs.setRate(newBytesPerSecond);
     }
 
     public long bytesPerSecond() {
@@ -203,7 +224,8 @@ public final class Healer {
 
     /** The reason why healing cannot continue, or empty. */
     public String needs() {
-        return round.needs().isEmpty() ? neededBefore : round.needs();
+        String chunks = round.needs().isEmpty() ? neededBefore : round.needs();
+        return chunks.isEmpty() ? packs.needs() : chunks;
     }
 
     /** Looks for replicas that have to move, and begins the most urgent moves. */
@@ -216,6 +238,7 @@ public final class Healer {
         }
         dropSpares();
         reviewLostRanges(nowNs);
+        packs.tick(nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
         }
@@ -247,12 +270,14 @@ public final class Healer {
         if (!nowLiving.equals(living)) {
             living = nowLiving;
             round.onNodesChanged();
+            packs.onNodesChanged();
             lostRanges.endPauses();
             dueNs = dueNs - nowNs > 0 ? nowNs : dueNs; // The pause is over.
         }
         Set<NodeId> nowLeaving = leaving();
         if (!nowLeaving.equals(leaving)) {
             leaving = nowLeaving;
+            packs.onLeaving(leaving);
             LOG.info("Nodes whose chunks move to other nodes: {}", leaving);
             neededBefore = "";
             round = new HealingRound();
@@ -275,7 +300,7 @@ public final class Healer {
         if (wish == null) {
             retryNs.values().removeIf(retry -> nowNs - retry >= 0);
             dueNs = nowNs + round.pauseNs();
-            if (!round.isUnfinished()) {
+            if (!round.isUnfinished() && packs.isSettled()) {
                 progress.end();
                 forgetReplacedStores(nowNs);
             }
@@ -290,13 +315,14 @@ public final class Healer {
     }
 
     /**
-     * Removes lost stores that have no chunk left and whose node runs a newer store. The last walk
-     * found no chunk there, and a lost store gets no new ones.
+     * Removes lost stores that have no chunk left and whose node runs a newer store. The last walks
+     * found no chunk and no fragment there, and a lost store gets no new ones.
      */
     private void forgetReplacedStores(long nowNs) {
         for (NodeId id : leaving) {
             var node = nodes.node(id);
             if (round.needs().isEmpty()
+                    && packs.needs().isEmpty()
                     && node != null
                     && !node.row().gone()
                     && !living.contains(id)
@@ -361,6 +387,7 @@ public final class Healer {
      * lost.
      */
     public void repairSectors(NodeId node, ChunkId chunk) {
+        packs.onUnreadable(node, chunk);
         if (!lostRanges.pauses(chunk, clock.nanoTime())) {
             search(node, chunk);
         }

@@ -4,10 +4,12 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.metadata.placement.MoveChooser.Obstacle;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.PackRow;
 
 /**
  * One walk over all chunks, and the most urgent moves that it has found. The moves begin when the
@@ -97,15 +99,52 @@ final class HealingRound {
     void onRows(List<ChunkRow> rows, boolean end, MoveChooser chooser) {
         for (ChunkRow row : rows) {
             if (canMove(row, chooser)) {
-                wishes.add(new PendingMove(chooser.urgency(row.replicas()), row.id()));
-                if (wishes.size() > WISHES_MAX) {
-                    wishes.pollLast();
-                    cutAt = wishes.last();
-                    unfinished = true;
-                }
+                add(new PendingMove(chooser.urgency(row.replicas()), row.id()));
             }
             last = row.id().value();
         }
+        endStep(end);
+    }
+
+    /** The same for a walk over packs. Their ids are drawn like those of chunks. */
+    void onPacks(List<PackRow> rows, boolean end, FragmentChooser chooser) {
+        for (PackRow row : rows) {
+            if (moveOf(row, chooser) instanceof FragmentChooser.FragmentMove move) {
+                add(new PendingMove(move.urgency(), new ChunkId(row.id())));
+            }
+            last = row.id();
+        }
+        endStep(end);
+    }
+
+    /**
+     * The rebuild that a pack needs and that can begin, or null. Notes the help that the pack
+     * needs.
+     */
+    FragmentChooser.@Nullable FragmentMove moveOf(PackRow row, FragmentChooser chooser) {
+        FragmentChooser.FragmentMove move = chooser.choose(row);
+        if (move != null && move.target() == null) {
+            onStuck(move.needs());
+            return null;
+        }
+        return move;
+    }
+
+    /** Healing cannot go on without this help. */
+    void onStuck(String help) {
+        needs = help;
+    }
+
+    private void add(PendingMove wish) {
+        wishes.add(wish);
+        if (wishes.size() > WISHES_MAX) {
+            wishes.pollLast();
+            cutAt = wishes.last();
+            unfinished = true;
+        }
+    }
+
+    private void endStep(boolean end) {
         walked = end || (behind != null && cutAt != null && cutAt.urgency() <= behind.urgency());
     }
 

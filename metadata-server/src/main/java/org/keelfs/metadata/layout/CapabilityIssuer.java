@@ -98,6 +98,23 @@ public final class CapabilityIssuer {
      */
     public ByteString describe(
             PackRow pack, Fragment fragment, ByteString certificate, boolean fills) {
+        return describe(pack, fragment, certificate, fills, expiresMs());
+    }
+
+    /**
+     * The same for a node that rebuilds another fragment. It outlasts a rebuild at the lowest rate.
+     */
+    public ByteString describeSource(
+            PackRow pack, Fragment fragment, ByteString certificate, long timeoutMs) {
+        return describe(pack, fragment, certificate, false, serverTimeMs() + timeoutMs);
+    }
+
+    private static ByteString describe(
+            PackRow pack,
+            Fragment fragment,
+            ByteString certificate,
+            boolean fills,
+            long expiresMs) {
         return Capability.newBuilder()
                 .setCertificate(certificate)
                 .setChunk(fragment.id().value())
@@ -107,7 +124,7 @@ public final class CapabilityIssuer {
                 .setEpoch(fragment.epoch())
                 .setSectors(pack.form().stripes().fragmentSectors())
                 .setRights(CapabilityRights.READ | (fills ? CapabilityRights.FILL : 0))
-                .setExpiresMs(expiresMs())
+                .setExpiresMs(expiresMs)
                 .build()
                 .toByteString();
     }

@@ -13,6 +13,7 @@ import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.MountSummary;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.ClusterReport.Waiting;
+import org.keelfs.report.PackReport;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
@@ -40,6 +41,28 @@ public record ClusterMetrics(Monitor monitor) {
                                 this::totalBytes,
                                 "free",
                                 () -> monitor.status().getFreeBytes())));
+        meters.gauges(
+                Metric.CLUSTER_PACKS,
+                Meters.of(
+                        Map.of(
+                                "all",
+                                () -> packs().packs(),
+                                "degraded",
+                                () -> packs().degraded(),
+                                "unreadable",
+                                () -> packs().unreadable(),
+                                "crowded",
+                                () -> packs().crowded())));
+        meters.gauges(
+                Metric.CLUSTER_PACKED,
+                Meters.of(
+                        Map.of(
+                                "data",
+                                () -> packs().dataBytes(),
+                                "stored",
+                                () -> packs().storedBytes(),
+                                "saved",
+                                () -> packs().savedBytes())));
         meters.gauge(Metric.METADATA_LEADER, () -> 1);
         meters.gauges(
                 Metric.MEMBER_UP, () -> members(each -> ClusterHealth.isSilent(each) ? 0 : 1));
@@ -56,6 +79,10 @@ public record ClusterMetrics(Monitor monitor) {
         meters.gauges(Metric.CLIENT_THROUGHPUT, () -> mounts(Operations::bytesPerSecond));
         meters.gauges(Metric.CLIENT_P99, () -> mounts(operations -> operations.p99Ms() / 1e3));
         meters.gauges(Metric.CLIENT_WAIT, this::longestWaits);
+    }
+
+    private PackReport packs() {
+        return PackReport.of(monitor.status());
     }
 
     private Stream<Sample> shortChunks() {

@@ -59,6 +59,7 @@ public final class NodeTable {
 
     private long tickedNs;
     private final Map<NodeId, Node> nodes = new TreeMap<>();
+    private final BadFragments badFragments = new BadFragments();
 
     /**
      * When the replicas of a node are compared with the others next.
@@ -286,6 +287,10 @@ public final class NodeTable {
         return nodes.get(id);
     }
 
+    public BadFragments badFragments() {
+        return badFragments;
+    }
+
     /** All nodes, also removed ones. */
     public Collection<Node> all() {
         return nodes.values();
@@ -489,6 +494,12 @@ public final class NodeTable {
             }
         }
         return List.copyOf(byName.values());
+    }
+
+    /** Whether an administrator drains the node, or has removed it. */
+    public boolean isGivenUp(NodeId id) {
+        Node node = nodes.get(id);
+        return node == null || node.row.draining() || node.row.gone();
     }
 
     private static boolean isLastChoice(Node node) {

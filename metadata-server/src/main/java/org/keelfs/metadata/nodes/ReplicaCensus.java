@@ -75,6 +75,7 @@ public final class ReplicaCensus {
     private final MetadataLog log;
     private final NodeTable nodes;
     private final Clock clock;
+    private final PackCensus packs;
     private Map<WholeReplicas, Long> counted = Map.of();
     private Map<WholeReplicas, Long> counting = new HashMap<>();
     private Crowded crowded = new Crowded(0, 0);
@@ -92,6 +93,7 @@ public final class ReplicaCensus {
         this.log = log;
         this.nodes = nodes;
         this.clock = clock;
+        this.packs = new PackCensus(log, nodes, clock);
         this.dueNs = clock.nanoTime();
     }
 
@@ -112,7 +114,18 @@ public final class ReplicaCensus {
         return !complete || !waiting.isEmpty() || !served.isEmpty();
     }
 
+    /** The packs come after the chunks. So a chunk that is packed meanwhile is not left out. */
     private void step(long nowNs) {
+        if (packs.isCounting() || countChunks(nowNs)) {
+            packs.step();
+            if (!packs.isCounting()) {
+                endCount(nowNs);
+            }
+        }
+    }
+
+    /** Returns whether these were the last chunks. */
+    private boolean countChunks(long nowNs) {
         if (last.value() == 0) {
             served = List.copyOf(waiting);
             waiting.clear();
@@ -126,8 +139,11 @@ public final class ReplicaCensus {
         }
         if (rows.size() == STEP_ROWS) {
             last = rows.getLast().id();
-            return;
         }
+        return rows.size() < STEP_ROWS;
+    }
+
+    private void endCount(long nowNs) {
         counted = counting;
         complete = true;
         counting = new HashMap<>();
@@ -191,6 +207,11 @@ public final class ReplicaCensus {
                 .filter(each -> 2 * each.getKey().nonVoting.size() >= each.getKey().size)
                 .mapToLong(Map.Entry::getValue)
                 .sum();
+    }
+
+    /** The packs of the last full count. */
+    public PackCensus packs() {
+        return packs;
     }
 
     /** As of the last full count. */

@@ -267,6 +267,11 @@ public final class Packing {
                 Errno.EINVAL,
                 "each fragment needs its hash");
         requireWriter(asker, at, draft.chunk());
+        // A drain may have found the node empty since the draft began.
+        FsException.require(
+                draft.newFragments().stream().map(Fragment::node).noneMatch(nodes::isGivenUp),
+                Errno.EAGAIN,
+                "a node of the pack is being drained");
         drafts.onCommitting(draft);
         CompletableFuture<Long> commit =
                 log.submitSynced(new CommitPackCommand(rules, draft, hashes));

@@ -34,7 +34,7 @@ public final class MoveChooser {
     public static final int NONE = 103;
 
     /** The used shares of two disks may differ by this. */
-    private static final double FILL_DIFFERENCE_MAX = 0.05;
+    static final double FILL_DIFFERENCE_MAX = 0.05;
 
     private final Map<NodeId, Candidate> nodes = new HashMap<>();
 

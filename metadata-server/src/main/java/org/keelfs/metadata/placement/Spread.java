@@ -35,6 +35,11 @@ public final class Spread {
         return hosts.getOrDefault(hostOf(node), 0);
     }
 
+    /** Replicas on the host that has the most. */
+    public int mostOnOneHost() {
+        return hosts.values().stream().max(Integer::compare).orElse(0);
+    }
+
     /** Number of different racks. */
     public int racks() {
         return racks.size();

@@ -256,8 +256,14 @@ public final class ClusterStatus {
 
     private PackCounts packs() {
         PackTotals totals = log.read(tables -> tables.packs().totals());
+        long incomplete = census.packs().incomplete();
+        long unreadable = census.packs().unreadable();
+        // The census may name packs that are deleted by now. A part must not exceed the whole.
         return PackCounts.newBuilder()
-                .setPacks(totals.packs())
+                .setPacks(Math.max(totals.packs(), incomplete))
+                .setDegraded(incomplete - unreadable)
+                .setUnreadable(unreadable)
+                .setCrowded(census.packs().crowded())
                 .setDataBytes(totals.dataSectors() * SectorRun.SECTOR_BYTES)
                 .setReplicaBytes(totals.replicaSectors() * SectorRun.SECTOR_BYTES)
                 .setStoredBytes(totals.storedSectors() * SectorRun.SECTOR_BYTES)

@@ -152,7 +152,7 @@ public final class NodeOrders {
     }
 
     private long heldBy(NodeRow row) {
-        return census.lossOf(row.id(), Set.of()).held();
+        return census.lossOf(row.id(), Set.of()).held() + census.packs().heldBy(row.id());
     }
 
     /** The node's row after this order. */
@@ -217,6 +217,13 @@ public final class NodeOrders {
                                     Plural.of(loss.lost(), "has", "have"),
                                     why));
         }
+        long unreadable = census.packs().unreadableWithout(leaving.id(), staying);
+        if (unreadable > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "without %s, %s would have too few fragments to be read%s"
+                            .formatted(leaving.name(), Plural.of(unreadable, "pack"), why));
+        }
         if (answering.contains(leaving.id())) {
             requireVolumes(leaving, replicas -> staying.size() > replicas / 2, why);
         }
@@ -236,6 +243,13 @@ public final class NodeOrders {
                     Errno.EBUSY,
                     "no live node with free space can take %s of %s: add a node first"
                             .formatted(Plural.of(stuck, "chunk"), drained.name()));
+        }
+        long fragments = census.packs().withoutTarget(drained.id(), targets);
+        if (fragments > 0) {
+            throw new FsException(
+                    Errno.EBUSY,
+                    "no other node or host with free space can take %s of %s: add a node first"
+                            .formatted(Plural.of(fragments, "fragment"), drained.name()));
         }
     }
 

@@ -4,6 +4,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.Predicate;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -66,6 +68,17 @@ final class ReplicaCalls {
                         List.of(new RegisterCodec.Operation(0, request)));
         return peers.to(replica)
                 .call(RpcMethod.SECTORS, frame.message(), frame.payload(), TIMEOUT_MS);
+    }
+
+    /** Waits for the answer, and lends it to a function. Returns the function's result. */
+    boolean ask(NodeId to, RegisterRequest request, Predicate<RegisterReply> take)
+            throws InterruptedException, ExecutionException {
+        RpcReply frame = send(to, request).get();
+        try {
+            return take.test(answer(frame));
+        } finally {
+            frame.release();
+        }
     }
 
     /** The answer in a reply. Its values are good until the reply is released. */

@@ -17,6 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.buffer.BudgetExceededException;
+import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -57,6 +58,7 @@ import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.DigestValue;
 import org.keelfs.wire.proto.NodeProto.Run;
+import org.keelfs.wire.proto.RebuildProto.RebuildRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -64,7 +66,8 @@ import org.slf4j.LoggerFactory;
  * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
  * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
  * this node in it, and so brings what has changed since. A third kind of order repairs the damaged
- * sectors of a member. Any thread; the executor runs the orders.
+ * sectors of a member. A fourth one rebuilds a fragment of a pack. Any thread; the executor runs
+ * the orders.
  */
 public final class ReplicaPuller implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
@@ -138,21 +141,44 @@ public final class ReplicaPuller implements AutoCloseable {
         }
     }
 
+    /**
+     * Takes an order to rebuild a fragment. It shares threads and rate limit with the copies. Never
+     * waits.
+     */
+    public void onRebuild(RpcRequest request, BufferPool pool) {
+        var order = request.decode(RebuildRequest.parser());
+        try {
+            var calls = new ReplicaCalls(order.getSourcesList(), this::peer);
+            var sources = new FragmentSources(order, calls::ask, pool, pace, request::tellProgress);
+            var rebuild = new FragmentRebuild(store, index, order);
+            rebuild.announce();
+            executor.execute(
+                    () -> {
+                        try {
+                            request.reply(rebuild.run(sources));
+                        } catch (InvariantViolation e) {
+                            request.fail(RpcStatus.FAILED, "a bug; the node's log says more");
+                            onFatal.accept(e);
+                        }
+                    });
+        } catch (FsException | StoreFailedException e) {
+            request.fail(RpcStatus.FAILED, String.valueOf(e.getMessage()));
+        } catch (RejectedExecutionException e) {
+            request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
+        }
+    }
+
+    private RpcClient peer(Replica node) {
+        return peers.computeIfAbsent(
+                node.getName() + "@" + node.getHost() + ":" + node.getPort(),
+                _ -> connect.apply(node));
+    }
+
     private MoveChunkReply run(MoveChunkRequest order, Runnable onProgress) {
         var chunk = new ChunkId(order.getChunk());
         var reply = MoveChunkReply.newBuilder();
         try {
-            var calls =
-                    new ReplicaCalls(
-                            order.getReplicasList(),
-                            node ->
-                                    peers.computeIfAbsent(
-                                            node.getName()
-                                                    + "@"
-                                                    + node.getHost()
-                                                    + ":"
-                                                    + node.getPort(),
-                                            _ -> connect.apply(node)));
+            var calls = new ReplicaCalls(order.getReplicasList(), this::peer);
             var copy = new Copy(chunk, order, calls, onProgress);
             if (order.getToCount() != 0) {
                 reply.setDigest(seal(chunk, order, calls, onProgress));

@@ -137,7 +137,8 @@ final class SimTerm implements RpcHandler {
         var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
-        var healer = new Healer(log, executor, clock, nodes, links, layouts, issuer, NEVER_MS);
+        var healer =
+                new Healer(log, executor, clock, nodes, links, layouts, issuer, epochs, NEVER_MS);
         var garbage =
                 new Garbage(
                         log,

@@ -1,0 +1,205 @@
+package org.keelfs.metadata.placement;
+
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackRow;
+
+/**
+ * Decides which fragment of a pack is rebuilt next, how soon, and on which node. Pure: a new object
+ * describes the nodes as they are now.
+ */
+public final class FragmentChooser {
+    private final Map<NodeId, Candidate> nodes = new HashMap<>();
+
+    /** The emptiest disk first. */
+    private final List<Candidate> usable;
+
+    private final Set<NodeId> leaving;
+    private final Map<NodeId, NodeId> replacements;
+    private final Predicate<ChunkId> bad;
+
+    /**
+     * A fragment that has to be rebuilt.
+     *
+     * @param urgency as in {@link MoveChooser}. Below RACK it grows with the good fragments above k
+     * @param target null: the rebuild cannot begin
+     * @param needs the help that it needs then
+     */
+    public record FragmentMove(int urgency, int index, @Nullable NodeId target, String needs) {}
+
+    /**
+     * The first arguments are those of {@link MoveChooser}.
+     *
+     * @param bad whether a fragment is damaged, or missing at its node
+     */
+    public FragmentChooser(
+            Collection<Candidate> all,
+            Collection<Candidate> usable,
+            Set<NodeId> leaving,
+            Map<NodeId, NodeId> replacements,
+            Predicate<ChunkId> bad) {
+        all.forEach(node -> nodes.put(node.node(), node));
+        this.usable =
+                usable.stream()
+                        .filter(node -> node.alive() && node.hasRoom())
+                        .sorted(Comparator.comparingDouble(Candidate::fill))
+                        .toList();
+        this.leaving = leaving;
+        this.replacements = replacements;
+        this.bad = bad;
+    }
+
+    /** The most urgent rebuild of a pack, or null. One that can begin comes first. */
+    public @Nullable FragmentMove choose(PackRow pack) {
+        List<Fragment> fragments = pack.fragments();
+        List<FragmentMove> due =
+                IntStream.range(0, fragments.size())
+                        .boxed()
+                        .filter(
+                                i ->
+                                        bad.test(fragments.get(i).id())
+                                                || leaving.contains(fragments.get(i).node()))
+                        .sorted(Comparator.comparing(i -> isGood(fragments.get(i))))
+                        .map(i -> replace(pack, i))
+                        .toList();
+        if (!due.isEmpty()) {
+            return due.stream()
+                    .filter(move -> move.target() != null)
+                    .findFirst()
+                    .orElse(due.getFirst());
+        }
+        return fragments.stream().allMatch(this::isGood) ? improve(pack) : null;
+    }
+
+    private boolean isAlive(Fragment fragment) {
+        return nodes.get(fragment.node()) instanceof Candidate node && node.alive();
+    }
+
+    private boolean isGood(Fragment fragment) {
+        return isAlive(fragment) && !bad.test(fragment.id());
+    }
+
+    /** The rebuild of a fragment that is bad, or whose node leaves. */
+    public FragmentMove replace(PackRow pack, int index) {
+        int data = pack.form().code().data();
+        int urgency =
+                ErasureCode.DATA_MAX
+                        - data
+                        + (int) pack.fragments().stream().filter(this::isGood).count();
+        // A bad fragment may still have most of its rows.
+        if (!isGood(pack.fragments().get(index))
+                && pack.fragments().stream().filter(this::isAlive).count() < data) {
+            return new FragmentMove(
+                    urgency,
+                    index,
+                    null,
+                    "a node with another fragment of pack " + pack.id() + " has to come back");
+        }
+        Candidate target = target(pack, index);
+        return target == null
+                ? new FragmentMove(
+                        urgency,
+                        index,
+                        null,
+                        "one more storage node with free space is needed for parity "
+                                + pack.form().code())
+                : new FragmentMove(urgency, index, target.node(), "");
+    }
+
+    private @Nullable Candidate target(PackRow pack, int index) {
+        Fragment fragment = pack.fragments().get(index);
+        List<Candidate> staying = others(pack, fragment.node());
+        NodeId wanted =
+                leaving.contains(fragment.node())
+                        ? replacements.get(fragment.node())
+                        : fragment.node();
+        ErasureCode code = pack.form().code();
+        long seed = fragment.id().value();
+        Candidate target =
+                FragmentPlacement.another(
+                        usable.stream().filter(node -> node.node().equals(wanted)).toList(),
+                        staying,
+                        code,
+                        seed);
+        if (target == null) {
+            target = FragmentPlacement.another(usable, staying, code, seed);
+        }
+        // A fragment on a crowded host is better than none.
+        return target != null || isGood(fragment)
+                ? target
+                : Placement.another(usable, staying, seed);
+    }
+
+    private List<Candidate> others(PackRow pack, NodeId but) {
+        return pack.fragments().stream()
+                .map(Fragment::node)
+                .filter(node -> !node.equals(but) && !leaving.contains(node))
+                .map(nodes::get)
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    /** A move from a host or rack with more than m fragments, or else to an emptier disk. */
+    private @Nullable FragmentMove improve(PackRow pack) {
+        ErasureCode code = pack.form().code();
+        List<Candidate> members =
+                pack.fragments().stream()
+                        .map(each -> Objects.requireNonNull(nodes.get(each.node())))
+                        .toList();
+        var spread = new Spread(members);
+        FragmentMove filling = null;
+        double fullest = 0;
+        for (int i = 0; i < members.size(); i++) {
+            Candidate out = members.get(i);
+            boolean host = spread.onHostOf(out) > code.parity();
+            if (host || spread.inRackOf(out) > code.parity()) {
+                List<Candidate> staying = others(pack, out.node());
+                var rest = new Spread(staying);
+                Candidate target = FragmentPlacement.another(usable, staying, code, pack.id());
+                if (target != null && (host || rest.inRackOf(target) < rest.inRackOf(out))) {
+                    return new FragmentMove(
+                            host ? MoveChooser.HOST : MoveChooser.RACK, i, target.node(), "");
+                }
+            }
+            if (out.fill() > fullest && emptier(pack, out) instanceof Candidate target) {
+                filling = new FragmentMove(MoveChooser.FILL, i, target.node(), "");
+                fullest = out.fill();
+            }
+        }
+        return filling;
+    }
+
+    /** An emptier disk that spreads the pack no worse, or null. */
+    private @Nullable Candidate emptier(PackRow pack, Candidate out) {
+        List<Candidate> emptier =
+                usable.stream()
+                        .takeWhile(
+                                node -> out.fill() - node.fill() > MoveChooser.FILL_DIFFERENCE_MAX)
+                        .toList();
+        if (emptier.isEmpty()) {
+            return null;
+        }
+        List<Candidate> staying = others(pack, out.node());
+        var rest = new Spread(staying);
+        return emptier.stream()
+                .filter(
+                        node ->
+                                !Placement.isAmong(staying, node)
+                                        && rest.inRackOf(node) <= rest.inRackOf(out)
+                                        && rest.onHostOf(node) <= rest.onHostOf(out))
+                .findFirst()
+                .orElse(null);
+    }
+}
