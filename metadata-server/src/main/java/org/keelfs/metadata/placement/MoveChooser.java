@@ -156,9 +156,14 @@ public final class MoveChooser {
 
     private @Nullable Move toEmptierDisk(List<Candidate> members) {
         var spread = new Spread(members);
+        // Otherwise one old disk would be emptied, and then be filled again from the others.
+        List<Candidate> fullestFirst =
+                members.stream()
+                        .sorted(Comparator.comparingDouble(Candidate::fill).reversed())
+                        .toList();
         for (Candidate target : usable) {
             boolean found = false;
-            for (Candidate out : members) {
+            for (Candidate out : fullestFirst) {
                 if (out.alive() && out.fill() - target.fill() > FILL_DIFFERENCE_MAX) {
                     found = true;
                     if (!Placement.isAmong(members, target)
