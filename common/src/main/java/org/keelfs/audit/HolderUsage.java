@@ -65,6 +65,10 @@ final class HolderUsage {
             int kind = kindOf(event);
             if (kind >= 0) {
                 counts[kind] += 1 + event.getRepeats();
+            } else if (event.getAction().equals("pack") && event.getErrno() == 0) {
+                // A packer reads each file, and may pack thousands of them in its first night.
+                int reads = KINDS.indexOf("reads");
+                counts[reads] = Math.max(0, counts[reads] - 1 - event.getRepeats());
             }
         }
         List<AuditAlert> alerts = new ArrayList<>();

@@ -226,6 +226,17 @@ class AuditChainsTest {
     }
 
     @Test
+    void readsThatEndInPacksCauseNoAlert() {
+        for (int i = 0; i < 3; i++) {
+            append("host", event("read", "").setRepeats(899));
+            append("host", event("pack", "").setRepeats(899));
+        }
+        assertEquals(List.of(), chains.alerts(nowMs));
+        append("host", event("read", "").setRepeats(1_000));
+        assertEquals(1, chains.alerts(nowMs).size());
+    }
+
+    @Test
     void aSearchSelectsByUserPathAndTime() {
         append("user:alice", event("create", "main:/a/b").setUid(1000));
         nowMs += WINDOW_MS;

@@ -379,4 +379,23 @@ class InodeRulesTest extends NamespaceFixture {
                     parent, Name.of("l"), mode, 0, 0, new byte[] {'t'}, false, false, 0);
         }
     }
+
+    @Test
+    void packRulesAreSetByRootOrByTheOwnerOfAPrivateVolume() {
+        var set = new SetXattrCommand(InodeId.ROOT, Xattrs.PACK_RULES, new byte[1], 0, false);
+        done(set);
+        done(chown(InodeId.ROOT, ALICE.uid(), null));
+        caller = ALICE;
+        refused(Errno.EPERM, set);
+        var owner = new VolumeOwner("alice", "", "", 0, new byte[0]);
+        tables.putVolume(
+                new VolumeRow(VOLUME, "v", CHUNK_BYTES, 3, new byte[0], InodeId.ROOT, owner));
+        done(set);
+        refused(
+                Errno.EPERM,
+                new SetXattrCommand(file("f"), Xattrs.PACK_RULES, new byte[1], 0, false));
+        caller = BOB;
+        refused(Errno.EPERM, set);
+        refused(Errno.EPERM, new RemoveXattrCommand(InodeId.ROOT, Xattrs.PACK_RULES));
+    }
 }

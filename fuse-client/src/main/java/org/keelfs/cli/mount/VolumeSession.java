@@ -71,6 +71,11 @@ public final class VolumeSession implements AutoCloseable {
             return config != null || volume != null;
         }
 
+        /** Whether the command would use the login of a person. */
+        public boolean usesLogin() {
+            return config == null && dir == null && LoginFiles.ofThisUser().isLoggedIn();
+        }
+
         /** The same options for a volume of this host, whoever has logged in. */
         public Options ofHost(String name) {
             var other = new Options();
@@ -107,7 +112,7 @@ public final class VolumeSession implements AutoCloseable {
                 }
             }
             var settings =
-                    config == null && dir == null && login.isLoggedIn()
+                    usesLogin()
                             ? ClientSettings.of(login, volume)
                             : new ClientSettings(
                                     config == null ? InstallPaths.of(dir).client() : config);

@@ -4,6 +4,8 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.mount.VolumeFiles;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.ExitCode;
@@ -13,6 +15,7 @@ import org.keelfs.client.pack.Packer;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.PackRow;
+import org.keelfs.report.PackReport;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -68,7 +71,15 @@ final class PackStatusCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Savings savings = ofTree(PackRuleSet.normalize(path == null ? "/" : path));
+        Savings savings;
+        boolean isOfVolume = path != null || options.namesVolume() || options.usesLogin();
+        try (AdminConnection server =
+                isOfVolume ? null : AdminOptions.tryConnect(options.paths())) {
+            savings =
+                    server == null
+                            ? ofTree(PackRuleSet.normalize(path == null ? "/" : path))
+                            : ofCluster(PackReport.of(server.status()));
+        }
         if (json) {
             JsonOutput.print(savings);
             return ExitCode.OK;
@@ -88,6 +99,16 @@ final class PackStatusCommand implements Callable<Integer> {
                             + " that you may not read");
         }
         return ExitCode.OK;
+    }
+
+    private static Savings ofCluster(PackReport packs) {
+        return new Savings(
+                "cluster",
+                packs.dataBytes(),
+                packs.storedBytes() + packs.savedBytes(),
+                packs.storedBytes(),
+                packs.savedBytes(),
+                0);
     }
 
     private Savings ofTree(String top) throws Exception {

@@ -431,12 +431,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void rocksDbStaysInIndexStoreAndLog() {
+        void rocksDbAndRatisStayInTheirPackages() {
             only("org.rocksdb..", "node.index..", "metadata.store..", "metadata.log..");
-        }
-
-        @Test
-        void ratisStaysInItsPackage() {
             only("org.apache.ratis..", "metadata.raft..");
         }
 

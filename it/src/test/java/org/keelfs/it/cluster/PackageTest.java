@@ -122,6 +122,8 @@ final class PackageTest {
             keelfs get small - | grep -x small
             keelfs ls | grep small
             keelfs fsck
+            systemctl is-active keelfs-pack.timer
+            systemctl start keelfs-pack.service
             systemctl is-active keelfs-backup.timer
             for i in $(seq 8); do
                 systemctl reset-failed # Also resets the limit of starts.
@@ -209,7 +211,7 @@ final class PackageTest {
         Map<String, String> environment = new TreeMap<>();
         environment.put("JAVA_HOME", System.getProperty("java.home"));
         String debian =
-                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
+                "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,fuse3,libisal2,procps,nfs-ganesha,nfs-ganesha-vfs,libnfs-utils stable '%s'"
                         .formatted(host);
         String build = "unset KEELFS_CLASSPATH KEELFS_TRAIN; scripts/package";
         String built;

@@ -35,6 +35,10 @@ import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
+import org.keelfs.wire.proto.PackProto.CommitPackReply;
+import org.keelfs.wire.proto.PackProto.CommitPackRequest;
+import org.keelfs.wire.proto.PackProto.OpenPackRequest;
+import org.keelfs.wire.proto.PackProto.PackGrant;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 
 /**
@@ -58,9 +62,7 @@ public final class AuditedCalls {
                     RpcMethod.STATFS,
                     RpcMethod.ROOM,
                     RpcMethod.QUOTA_TURN,
-                    RpcMethod.OPEN_PACK,
                     RpcMethod.BEGIN_PACK,
-                    RpcMethod.COMMIT_PACK,
                     RpcMethod.LIST_QUOTAS,
                     RpcMethod.LOCK,
                     RpcMethod.EXPLAIN,
@@ -103,7 +105,7 @@ public final class AuditedCalls {
     /** Whether a request only asks, or goes on with a command that is on record. */
     private static boolean isQuiet(Message request) {
         return switch (request) {
-            case RenewRequest _, LayoutRequest _ -> true;
+            case RenewRequest _, LayoutRequest _, OpenPackRequest _, CommitPackRequest _ -> true;
             case VolumeRequest r -> !r.hasCreate();
             case FsckRequest r -> r.getRun() != 0;
             case BackupRequest r -> r.getOffset() != 0;
@@ -119,8 +121,8 @@ public final class AuditedCalls {
         private volatile @Nullable Message request;
 
         /**
-         * Of a layout, when its call began: the session may end before the answer. Confined to the
-         * executor.
+         * Of a layout or a pack, when its call began: the session may end before the answer.
+         * Confined to the executor.
          */
         private @Nullable Session asker;
 
@@ -134,13 +136,18 @@ public final class AuditedCalls {
             M decoded = rpc.decode(parser);
             request = (Message) decoded;
             switch (decoded) {
-                case LayoutRequest r ->
-                        executor.execute(() -> asker = mounts.session(peer(), r.getSession()));
+                case LayoutRequest r -> findAsker(r.getSession());
+                case OpenPackRequest r -> findAsker(r.getSession());
+                case CommitPackRequest r -> findAsker(r.getSession());
                 case RenewRequest r -> onReport(r.getSession(), r.getReport());
                 case CloseSessionRequest r -> onReport(r.getSession(), r.getReport());
                 default -> {}
             }
             return decoded;
+        }
+
+        private void findAsker(long session) {
+            executor.execute(() -> asker = mounts.session(peer(), session));
         }
 
         private void onReport(long session, MountReport report) {
@@ -153,6 +160,14 @@ public final class AuditedCalls {
         public void reply(MessageLite body, List<PayloadBuffer> payload) {
             if (request instanceof LayoutRequest wants && body instanceof LayoutReply layouts) {
                 executor.execute(() -> mounts.onLayouts(peer(), asker, wants, layouts));
+            } else if (request instanceof OpenPackRequest open
+                    && body instanceof PackGrant grant
+                    && grant.getErrno() == 0) {
+                executor.execute(() -> mounts.onPackOpened(peer(), asker, open));
+            } else if (request instanceof CommitPackRequest commit
+                    && body instanceof CommitPackReply done
+                    && done.getErrno() == 0) {
+                executor.execute(() -> mounts.onPacked(peer(), asker, commit));
             } else {
                 note((Message) body, "");
             }

@@ -18,8 +18,13 @@ import org.keelfs.wire.proto.AuditProto.AuditSource;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.PackProto.CommitPackRequest;
+import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 
-/** Turns the layouts and the reports of mounts into events. Confined to the service's executor. */
+/**
+ * Turns the layouts, the packs and the reports of mounts into events. Confined to the service's
+ * executor.
+ */
 final class MountEvents {
     /** A file's layouts count as one read or write for this long. */
     private static final long AGAIN_MS = 600_000;
@@ -29,7 +34,7 @@ final class MountEvents {
 
     private static final int SESSIONS_MAX = 4_096;
 
-    private record FileUse(long session, long inode, boolean write) {}
+    private record FileUse(long session, long inode, String action) {}
 
     private final AuditLog log;
     private final Sessions sessions;
@@ -48,32 +53,61 @@ final class MountEvents {
      */
     void onLayouts(
             RpcPeer peer, @Nullable Session asker, LayoutRequest request, LayoutReply reply) {
-        Session session = asker == null ? session(peer, request.getSession()) : asker;
-        if (session == null) {
-            return;
-        }
-        long nowMs = log.nowMs();
         for (int i = 0; i < Math.min(request.getWantsCount(), reply.getLayoutsCount()); i++) {
             Layout layout = reply.getLayouts(i);
-            if (layout.getErrno() != 0 || layout.getReplicasCount() == 0) {
-                continue;
+            if (layout.getErrno() == 0 && layout.getReplicasCount() > 0) {
+                boolean writes = layout.getWritable() || request.getWants(i).getWrite();
+                onUse(
+                        peer,
+                        asker,
+                        new FileUse(
+                                request.getSession(),
+                                request.getWants(i).getInode(),
+                                writes ? "write" : "read"));
             }
-            var use =
-                    new FileUse(
-                            request.getSession(),
-                            request.getWants(i).getInode(),
-                            layout.getWritable() || request.getWants(i).getWrite());
-            Long beforeMs = recordedMs.get(use);
-            if (beforeMs == null || Math.abs(nowMs - beforeMs) >= AGAIN_MS) {
-                recordedMs.put(use, nowMs);
-                log.add(
-                        peer.commonName(),
-                        session,
-                        AuditEvent.newBuilder()
-                                .setAction(use.write() ? "write" : "read")
-                                .setInode(use.inode()),
-                        null);
-            }
+        }
+    }
+
+    /** The layout of a packed chunk has no capability. This call gives the bytes. */
+    void onPackOpened(RpcPeer peer, @Nullable Session asker, OpenPackRequest request) {
+        onUse(peer, asker, new FileUse(request.getSession(), request.getInode(), "read"));
+    }
+
+    /**
+     * A packer decides contents. Each "pack" follows one "read" of its file, and takes it out of
+     * the count for alerts. A pack without a read is a "write", as that of {@code put}.
+     */
+    void onPacked(RpcPeer peer, @Nullable Session asker, CommitPackRequest request) {
+        Long readMs = recordedMs.get(new FileUse(request.getSession(), request.getInode(), "read"));
+        var use =
+                new FileUse(
+                        request.getSession(),
+                        request.getInode(),
+                        readMs == null ? "write" : "pack");
+        if (readMs == null) {
+            onUse(peer, asker, use);
+        } else if (!readMs.equals(recordedMs.put(use, readMs))) {
+            record(peer, asker, use);
+        }
+    }
+
+    private void onUse(RpcPeer peer, @Nullable Session asker, FileUse use) {
+        long nowMs = log.nowMs();
+        Long beforeMs = recordedMs.get(use);
+        if (beforeMs == null || Math.abs(nowMs - beforeMs) >= AGAIN_MS) {
+            recordedMs.put(use, nowMs);
+            record(peer, asker, use);
+        }
+    }
+
+    private void record(RpcPeer peer, @Nullable Session asker, FileUse use) {
+        Session session = asker == null ? session(peer, use.session()) : asker;
+        if (session != null) {
+            log.add(
+                    peer.commonName(),
+                    session,
+                    AuditEvent.newBuilder().setAction(use.action()).setInode(use.inode()),
+                    null);
         }
     }
 
