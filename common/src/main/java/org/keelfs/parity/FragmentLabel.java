@@ -1,9 +1,14 @@
 package org.keelfs.parity;
 
+import com.google.protobuf.InvalidProtocolBufferException;
 import java.lang.foreign.MemorySegment;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Payload;
 import org.keelfs.namespace.PackRow;
+import org.keelfs.register.Digest;
+import org.keelfs.register.PackName;
 import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
 import org.keelfs.wire.proto.PackProto.PackValue;
@@ -20,18 +25,55 @@ import org.keelfs.wire.proto.PackProto.PackValue;
  * </pre>
  */
 public final class FragmentLabel {
+    /** A label of 16 fragments has less than 900 bytes. */
+    private static final int MESSAGE_BYTES_MAX = 1_024;
+
     private FragmentLabel() {}
 
     /** Fills one stored sector from the position on. All hashes of the pack are known. */
     public static void write(PackRow pack, int index, ByteBuffer sector) {
-        PackValue.Builder row = PackCodec.encode(pack).toBuilder().clearReferences();
-        row.getFragmentsBuilderList().forEach(each -> each.clearId().clearNode().clearEpoch());
         byte[] message =
-                FragmentLabelValue.newBuilder().setPack(row).setIndex(index).build().toByteArray();
+                FragmentLabelValue.newBuilder()
+                        .setPack(withoutPlaces(pack))
+                        .setIndex(index)
+                        .build()
+                        .toByteArray();
         ByteBuffer stored = sector.slice(sector.position(), Payload.STORED_SECTOR_BYTES);
         MemorySegment.ofBuffer(stored).fill((byte) 0);
         stored.putInt(Payload.ENVELOPE_BYTES, message.length)
                 .put(Payload.ENVELOPE_BYTES + Integer.BYTES, message);
         Parity.putChecksums(stored);
+    }
+
+    private static PackValue withoutPlaces(PackRow pack) {
+        PackValue.Builder row = PackCodec.encode(pack).toBuilder().clearReferences();
+        row.getFragmentsBuilderList().forEach(each -> each.clearId().clearNode().clearEpoch());
+        return row.build();
+    }
+
+    /** The name of a pack. Its places and references do not count. */
+    public static PackName nameOf(PackRow pack) {
+        return nameOf(withoutPlaces(pack));
+    }
+
+    /** The name of the pack in a label. */
+    public static PackName nameOf(PackValue label) {
+        var hash = ByteBuffer.wrap(Sha256.begin().digest(label.toByteArray()));
+        return new PackName(label.getId(), new Digest(hash.getLong(), hash.getLong()));
+    }
+
+    /** The label in the stored sector at the position, or null if the sector has none. */
+    public static @Nullable FragmentLabelValue read(ByteBuffer sector) {
+        ByteBuffer stored = sector.slice();
+        int length = stored.getInt(Payload.ENVELOPE_BYTES);
+        if (length <= 0 || length > MESSAGE_BYTES_MAX) {
+            return null;
+        }
+        try {
+            return FragmentLabelValue.parseFrom(
+                    stored.slice(Payload.ENVELOPE_BYTES + Integer.BYTES, length));
+        } catch (InvalidProtocolBufferException _) {
+            return null;
+        }
     }
 }

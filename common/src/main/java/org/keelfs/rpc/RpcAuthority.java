@@ -58,6 +58,7 @@ public interface RpcAuthority {
                         case SET_QUOTA, LIST_QUOTAS -> role == Role.ADMIN;
                         case QUOTA_NOTICE -> false;
                         case FIND_LEADER -> true;
+                        case INSPECT_CHUNKS, LIST_CHUNKS -> false;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
                         case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, REBUILD, RAFT ->
                                 false;
@@ -73,6 +74,7 @@ public interface RpcAuthority {
                         case SECTORS ->
                                 role.opensSessions() || role == Role.NODE || role == Role.METADATA;
                         case DROP_CHUNKS, MOVE_CHUNK, REBUILD -> role == Role.METADATA;
+                        case INSPECT_CHUNKS, LIST_CHUNKS -> role == Role.METADATA;
                         case DIAGNOSE -> role == Role.ADMIN;
                         default -> false;
                     };

@@ -119,6 +119,10 @@ public enum RpcMethod {
     COMMIT_PACK(222),
     /** Metadata server to node: RebuildRequest, RebuildReply. */
     REBUILD(230),
+    /** Metadata server to node: InspectChunksRequest, InspectChunksReply. */
+    INSPECT_CHUNKS(240),
+    /** Metadata server to node: ListChunksRequest, ListChunksReply. */
+    LIST_CHUNKS(241),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

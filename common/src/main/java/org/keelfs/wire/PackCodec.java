@@ -8,6 +8,9 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Fragment;
 import org.keelfs.namespace.PackForm;
 import org.keelfs.namespace.PackRow;
+import org.keelfs.register.Digest;
+import org.keelfs.register.PackName;
+import org.keelfs.wire.proto.MetadataProto.PackNameValue;
 import org.keelfs.wire.proto.PackProto.FragmentValue;
 import org.keelfs.wire.proto.PackProto.PackFormValue;
 import org.keelfs.wire.proto.PackProto.PackValue;
@@ -78,5 +81,17 @@ public final class PackCodec {
                 decode(in.getForm()),
                 fragments,
                 in.getReferences());
+    }
+
+    public static PackNameValue encode(PackName name) {
+        return PackNameValue.newBuilder()
+                .setPack(name.pack())
+                .setLabelHigh(name.label().high())
+                .setLabelLow(name.label().low())
+                .build();
+    }
+
+    public static PackName decode(PackNameValue in) {
+        return new PackName(in.getPack(), new Digest(in.getLabelHigh(), in.getLabelLow()));
     }
 }

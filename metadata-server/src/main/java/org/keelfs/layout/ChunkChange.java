@@ -1,5 +1,6 @@
 package org.keelfs.layout;
 
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
@@ -16,6 +17,7 @@ import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Tables;
@@ -334,6 +336,56 @@ public sealed interface ChunkChange {
             }
             return found;
         }
+    }
+
+    /** The fragments of a restored pack are at these places now. Changes no chunk. */
+    record FragmentsFound(PackRow found) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            if (tables.packs().pack(found.id()) instanceof PackRow row) {
+                putFound(tables, row.withFragments(found.fragments()));
+            }
+            return null;
+        }
+    }
+
+    /**
+     * The chunk of a restored row was packed since the copy.
+     *
+     * @param pack its row, in case the tables lack it
+     * @param copies of the chunk that the tables show as not OPEN. They were opened or deleted
+     *     before the packing, and are missing until they are found
+     */
+    record Repacked(ChunkId chunk, PackRow pack, List<ChunkId> copies) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            for (ChunkId id : copies) {
+                if (tables.chunk(id) instanceof ChunkRow copy && chunk.equals(copy.origin())) {
+                    Copies.opened(tables, copy);
+                    tables.putMissing(id, true);
+                }
+            }
+            ChunkRow row = tables.chunk(chunk);
+            if (row == null) {
+                return null;
+            }
+            if (tables.packs().pack(pack.id()) == null) {
+                putFound(tables, pack.withReferences(0));
+            }
+            Packs.replace(tables, row, pack.id(), row.inode(), row.index());
+            // The chunk was fenced before it was packed. Reports find the replicas that are left.
+            tables.deleteGarbage(chunk);
+            if (tables.inode(row.inode()) instanceof InodeRow file && !row.isFrozen()) {
+                raiseTrimBound(tables, file, row.index());
+            }
+            return null;
+        }
+    }
+
+    /** The fragments may be garbage since the restore, but no node has got that order. */
+    private static void putFound(Tables tables, PackRow pack) {
+        tables.packs().putPack(pack);
+        pack.fragments().forEach(fragment -> tables.deleteGarbage(fragment.id()));
     }
 
     /** The chunk if this is still its epoch, and the file still has the chunk there; else null. */

@@ -27,6 +27,7 @@ import org.keelfs.node.heal.Scrubber;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.service.CopyOnWrite;
 import org.keelfs.node.service.DropService;
+import org.keelfs.node.service.InspectService;
 import org.keelfs.node.service.SectorService;
 import org.keelfs.node.service.ServerClock;
 import org.keelfs.node.store.DiskErrors;
@@ -70,6 +71,9 @@ public final class RunningNode implements AutoCloseable {
 
     private static final int WAITING_MOVES_MAX = 256;
 
+    /** Calls of fsck that wait. A check sends one for each fragment of a pack at most. */
+    private static final int WAITING_INSPECTIONS_MAX = 32;
+
     private static final long STOP_TIMEOUT_MS = 10_000;
 
     /** Progress of the scrubber, in the store's directory. */
@@ -82,6 +86,7 @@ public final class RunningNode implements AutoCloseable {
     private final RpcTransport transport;
     private final RpcServer listener;
     private final DropService drops;
+    private final InspectService inspections;
     private final SectorService sectors;
     private final ReplicaPuller mover;
     private final BufferPool pool;
@@ -118,6 +123,7 @@ public final class RunningNode implements AutoCloseable {
                     new SectorService(
                             store, index, verifier, clock, pool, readers, copier, onFatal);
             this.drops = new DropService(index, store.commit());
+            this.inspections = inspections(store, index, pool);
             var scrubber =
                     new Scrubber(
                             store,
@@ -154,6 +160,11 @@ public final class RunningNode implements AutoCloseable {
             close();
             throw e;
         }
+    }
+
+    private InspectService inspections(SectorStore store, ChunkIndex index, BufferPool pool) {
+        return new InspectService(
+                store, index, pool, worker("chunk-inspector", 1, WAITING_INSPECTIONS_MAX));
     }
 
     /** Finds the leading metadata server, which also renews the certificate of this node. */
@@ -328,6 +339,8 @@ public final class RunningNode implements AutoCloseable {
             }
             case MOVE_CHUNK -> mover.onOrder(request);
             case REBUILD -> mover.onRebuild(request, pool);
+            case INSPECT_CHUNKS -> inspections.onInspect(request);
+            case LIST_CHUNKS -> inspections.onList(request);
             case DIAGNOSE -> startThread("diagnosis", () -> diagnose(request));
             default -> request.fail(RpcStatus.REFUSED, "not a call for a storage node");
         }

@@ -24,7 +24,7 @@ import picocli.CommandLine.Spec;
 @Command(
         name = "fsck",
         description = {
-            "Checks metadata, chunks and replicas against each other, while the cluster is in use.",
+            "Checks metadata, replicas and fragments against each other, while the cluster is in use.",
             "Changes nothing without --repair.",
             "Ends with exit code 8 when a problem is left.",
             "It may be interrupted and run again."
@@ -51,6 +51,11 @@ public final class FsckCommand implements Callable<Integer> {
             })
     boolean fromOneReplica;
 
+    @Option(
+            names = "--deep",
+            description = "Also read each fragment of each pack, and check its SHA-256.")
+    boolean deep;
+
     @Option(names = "--json", description = "Print one JSON object at the end.")
     boolean json;
 
@@ -73,7 +78,11 @@ public final class FsckCommand implements Callable<Integer> {
             throw new ParameterException(
                     spec.commandLine(), "--from-one-replica needs --repair as well");
         }
-        var request = FsckRequest.newBuilder().setRepair(repair).setFromOneReplica(fromOneReplica);
+        var request =
+                FsckRequest.newBuilder()
+                        .setRepair(repair)
+                        .setFromOneReplica(fromOneReplica)
+                        .setDeep(deep);
         int found = 0;
         var findings = new ArrayList<FindingLine>();
         var line = new TerminalLine();

@@ -23,12 +23,13 @@ import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UsageRecount;
+import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * One check from its begin to its end: first the tables ({@link TableCheck}), then the replicas
- * ({@link ReplicaCheck}). Confined to the check's thread.
+ * ({@link ReplicaCheck}) and the fragments ({@link FragmentCheck}). Confined to the check's thread.
  */
 final class CheckRun implements Runnable {
     private static final Logger LOG = LoggerFactory.getLogger(CheckRun.class);
@@ -42,15 +43,17 @@ final class CheckRun implements Runnable {
     private final Fsck.Parts parts;
     private final Report report;
     private final boolean repairs;
+    private final boolean deep;
     private final ReplicaRepair replicaRepair;
 
     private final Map<NodeId, String> nodeNames = new HashMap<>();
 
-    CheckRun(Fsck.Parts parts, Report report, boolean repairs, boolean fromOneReplica) {
+    CheckRun(Fsck.Parts parts, Report report, FsckRequest request) {
         this.parts = parts;
         this.report = report;
-        this.repairs = repairs;
-        this.replicaRepair = new ReplicaRepair(repairs, fromOneReplica);
+        this.repairs = request.getRepair();
+        this.deep = request.getDeep();
+        this.replicaRepair = new ReplicaRepair(repairs, request.getFromOneReplica());
     }
 
     @Override
@@ -62,6 +65,7 @@ final class CheckRun implements Runnable {
             checkTables();
             checkRestore();
             checkReplicas();
+            checkFragments();
             tellLostBytes();
         } catch (CancellationException | InterruptedException _) {
             failed = "the check was ended";
@@ -209,6 +213,28 @@ final class CheckRun implements Runnable {
 
     private List<Finding> findings(List<Verdict> verdicts, ReplicaHealer healer) {
         return verdicts.stream().map(v -> v.finding(nodeNames, healer.note(v))).toList();
+    }
+
+    // ---- fragments ----
+
+    private void checkFragments() throws InterruptedException {
+        var check = new FragmentCheck(parts, report, deep);
+        ListedFindings<PackVerdict> found = check.run();
+        boolean rebuilds = repairs && !parts.log().readCommitted(Restores::isPending);
+        List<Finding> repaired = new ArrayList<>();
+        List<Finding> left = new ArrayList<>();
+        report.begin("repair of fragments", found.listed().size());
+        for (PackVerdict verdict : found.listed()) {
+            boolean tries = rebuilds && verdict.isRepairable();
+            String note = tries ? check.repair(verdict) : "";
+            boolean good =
+                    tries && note.isEmpty() && !verdict.states().contains(FragmentState.SILENT);
+            (good ? repaired : left).add(verdict.finding(nodeNames, note));
+            report.onRows(1);
+        }
+        tell(repaired, true);
+        tell(left, false);
+        report.addLeft(found.others());
     }
 
     // ---- sectors ----

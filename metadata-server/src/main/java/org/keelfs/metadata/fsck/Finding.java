@@ -86,12 +86,17 @@ record Finding(
 
         /** The database is an older copy. */
         RESTORED,
-        /** A chunk without any replica. */
+        /** A chunk without any replica, or a pack with fewer than k fragments. */
         LOST,
         /** Sectors that no replica can read. */
         LOST_BYTES,
-        /** A chunk without a majority of its replicas. */
+        /**
+         * A chunk without a majority of its replicas, or a pack of which fewer than k fragments
+         * answer.
+         */
         UNUSABLE,
+        /** A pack with fragments that are silent, damaged or missing. */
+        DEGRADED,
         /** A chunk with replicas that are silent, damaged or behind. */
         UNDER_REPLICATED,
         /** A chunk whose replicas have different versions of some sectors. */

@@ -149,8 +149,7 @@ public final class Fsck {
             report = new Report(parts.clock().wallNs(), parts.clock());
             last = report;
             catchUp.cancel(true); // The catch-up begins again after the check.
-            thread.execute(
-                    new CheckRun(parts, report, request.getRepair(), request.getFromOneReplica()));
+            thread.execute(new CheckRun(parts, report, request));
         } else if (report == null) {
             rpc.reply(FsckReply.newBuilder().setBeginAgain(true).build());
             return;

@@ -74,6 +74,20 @@ final class ReplicaChoice {
         return mayBeEmpty || withoutVote ? old : null;
     }
 
+    /**
+     * Whether a chunk over a pack had no sector of its own: it was never sealed, or a majority has
+     * a seal without sectors.
+     */
+    static boolean isEmptyOverPack(ChunkRow row, List<Replica> members) {
+        long empty =
+                members.stream()
+                        .filter(r -> r.votes() && r.sealed() > 0 && r.digest().equals(Digest.EMPTY))
+                        .count();
+        return row.pack() != 0
+                && ((!row.opened() && row.epoch() == row.createdEpoch())
+                        || empty >= row.replicas().majority());
+    }
+
     private static boolean isConfirmed(Replica replica, List<Replica> holders) {
         return holders.stream().filter(other -> other.digest().equals(replica.digest())).count()
                 > 1;

@@ -25,6 +25,9 @@ import org.keelfs.register.NonVoting;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterReply.Reason;
 import org.keelfs.register.RegisterRequest;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
@@ -159,6 +162,14 @@ public final class ReplicaQuery {
             unanswered.add(replicas);
         }
         return send(rows, batches, unanswered);
+    }
+
+    /** The client of a node. Fails if the node is silent. */
+    CompletableFuture<RpcClient> clientOf(NodeId id) {
+        return state(id) == State.UNANSWERED && links.to(id) instanceof RpcClient client
+                ? CompletableFuture.completedFuture(client)
+                : CompletableFuture.failedFuture(
+                        new RpcException(RpcStatus.UNREACHABLE, id + " is silent"));
     }
 
     private State state(NodeId id) {

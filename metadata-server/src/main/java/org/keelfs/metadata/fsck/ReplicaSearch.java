@@ -23,13 +23,14 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.register.PackName;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * After a restore, asks the nodes where the replicas of each chunk are now, and corrects the rows.
- * Changes nothing at the nodes. No session uses a chunk before it is found. Confined to the check's
- * thread.
+ * {@link PackSearch} does the same for packs. Changes nothing at the nodes. No session uses a chunk
+ * before it is found. Confined to the check's thread.
  */
 final class ReplicaSearch {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaSearch.class);
@@ -46,10 +47,16 @@ final class ReplicaSearch {
     private final Set<NodeId> silent = new TreeSet<>();
 
     private long restore;
+    private PackSearch packs;
 
     ReplicaSearch(Fsck.Parts parts, TableCheck.Steps steps) {
         this.parts = parts;
         this.steps = steps;
+        this.packs = newPackSearch();
+    }
+
+    private PackSearch newPackSearch() {
+        return new PackSearch(parts.log(), new FragmentQuery(parts, steps, silent));
     }
 
     /** Searches the missing chunks, and those that were not searched yet. */
@@ -63,7 +70,13 @@ final class ReplicaSearch {
             restore = counter(Counter.RESTORE);
             silent.clear();
             silent.addAll(onExecutor(() -> present(false)));
-            done = restore == 0 || (searchMissing() && searchRest());
+            packs = newPackSearch();
+            done =
+                    restore == 0
+                            || (packs.searchFragments(restore) && searchMissing() && searchRest());
+            while (done && packs.beginAgain()) {
+                done = searchMissing();
+            }
         }
     }
 
@@ -147,23 +160,51 @@ final class ReplicaSearch {
                                                                 && !row.replicas().contains(id))
                                         .toList());
         List<Long> fresh = onExecutor(() -> rows.stream().map(_ -> parts.epochs().draw()).toList());
+        var tombstones = packs.tombstones(moved);
         List<ChunkChange> changes = new ArrayList<>();
+        List<ChunkChange> repacked = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
-            var replicas = Stream.concat(found.get(i).stream(), elsewhere.get(i).stream()).toList();
-            ReplicaSet at =
-                    ReplicaChoice.choose(
-                            row, replicas, moved.contains(row.id()) && mayBeEmpty(row));
+            var replicas =
+                    Stream.concat(found.get(i).stream(), elsewhere.get(i).stream())
+                            .map(this::unlessSilent)
+                            .toList();
+            var told = tombstones.getOrDefault(row.id(), List.of());
+            PackName name = packs.choose(row, replicas, told);
+            if (name != null && packs.repack(row, name) instanceof ChunkChange change) {
+                repacked.add(change);
+                continue;
+            }
+            if (name != null) {
+                // The chunk was fenced before it was packed, and tombstones promise no later epoch.
+                changes.add(new ChunkChange.Fence(row.id(), fresh.get(i)));
+                changes.add(new ChunkChange.Fenced(row.id(), fresh.get(i)));
+            }
+            boolean mayBeEmpty =
+                    moved.contains(row.id()) && told.isEmpty() && mayBeEmpty(row, found.get(i));
+            // A silent node may have the fragments that the pack lacks.
+            boolean waits = name != null && !silent.isEmpty();
+            ReplicaSet at = waits ? null : ReplicaChoice.choose(row, replicas, mayBeEmpty);
             changes.add(new ChunkChange.Searched(row.id(), at, fresh.get(i)));
         }
+        // These come last, because they may mark other chunks as missing.
+        changes.addAll(repacked);
         steps.onRows(rows.size());
         return CheckWaits.await(
                 parts.log().submitSynced(new RestoreStep.Found(restore, changes, upTo)));
     }
 
+    /** A node without a replica may have a tombstone, and has to answer that question too. */
+    private Replica unlessSilent(Replica replica) {
+        return silent.contains(replica.node()) && replica.answers() && !ReplicaChoice.holds(replica)
+                ? Replica.of(replica.node(), Replica.State.SILENT)
+                : replica;
+    }
+
     /** A copy begins with its origin. A chunk behind the size may never have been written. */
-    private boolean mayBeEmpty(ChunkRow row) {
+    private boolean mayBeEmpty(ChunkRow row, List<Replica> members) {
         return row.origin() != null
+                || ReplicaChoice.isEmptyOverPack(row, members)
                 || parts.log()
                         .readCommitted(
                                 tables -> {

@@ -25,9 +25,13 @@ import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.GarbageRow;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.Tables;
+import org.keelfs.parity.FragmentLabel;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -99,7 +103,7 @@ public final class Garbage {
         leaveOutLost(rows);
         for (GarbageRow row : rows) {
             if (fences.mayDrop(row) && row.replicas().contains(node)) {
-                drops.add(drop(row));
+                drops.add(log.read(tables -> drop(tables, row.chunk(), row.floor())));
             }
         }
         return durable(drops);
@@ -115,11 +119,17 @@ public final class Garbage {
                 : log.syncRead().thenApply(_ -> drops);
     }
 
-    private static DropChunk drop(GarbageRow row) {
-        return DropChunk.newBuilder()
-                .setChunk(row.chunk().value())
-                .setFencedEpoch(row.floor())
-                .build();
+    /**
+     * A packed chunk leaves a tombstone that names its pack. A restored database finds the pack by
+     * it.
+     */
+    private static DropChunk drop(Tables tables, ChunkId chunk, long epoch) {
+        var drop = DropChunk.newBuilder().setChunk(chunk.value()).setFencedEpoch(epoch);
+        if (tables.packs().packed(chunk) instanceof PackedChunkRow packed
+                && tables.packs().pack(packed.pack()) instanceof PackRow pack) {
+            drop.setPack(PackCodec.encode(FragmentLabel.nameOf(pack)));
+        }
+        return drop.build();
     }
 
     /**
@@ -171,7 +181,7 @@ public final class Garbage {
                                         .map(id -> orphan(tables, node, new ChunkId(id)))
                                         .filter(Objects::nonNull)
                                         .toList());
-        orphans += drops.size();
+        orphans += drops.stream().filter(drop -> !drop.hasPack()).count();
         return durable(drops);
     }
 
@@ -207,7 +217,7 @@ public final class Garbage {
         }
         // The chunk's last epoch is deleted with its row. The last epoch of the cluster is not
         // below it.
-        return DropChunk.newBuilder().setChunk(id.value()).setFencedEpoch(epochs.last()).build();
+        return drop(tables, id, epochs.last());
     }
 
     private void submit(org.keelfs.metadata.log.MetadataCommand<?> command) {

@@ -7,6 +7,7 @@ import org.keelfs.node.store.LiveBytes;
 import org.keelfs.node.store.LogRecord;
 import org.keelfs.node.store.RunWords;
 import org.keelfs.register.Digest;
+import org.keelfs.register.PackName;
 import org.keelfs.register.ReplicaState;
 
 /**
@@ -16,6 +17,7 @@ import org.keelfs.register.ReplicaState;
  * 1 version 2 | 1 status | 8 promised | 8 sealed | 16 digest | 8 position
  * 4 runs | 40 each
  * 4 staged parts | each: 8 epoch, 4 runs, 40 each; later parts of an epoch replace earlier ones
+ * only if a tombstone names a pack: 8 pack | 16 hash of its label
  * </pre>
  */
 final class ChunkEntry {
@@ -27,6 +29,9 @@ final class ChunkEntry {
 
     final long chunk;
     @Nullable ReplicaState state;
+
+    /** Of a tombstone whose chunk is packed. */
+    @Nullable PackName pack;
 
     /** Position of the last applied record. Replay skips older ones. */
     long position;
@@ -84,9 +89,22 @@ final class ChunkEntry {
             case TOMBSTONE -> {
                 enter(record, live);
                 clear(live);
+                pack = null;
+            }
+            case PACKED -> {
+                clear(live);
+                state =
+                        new ReplicaState(
+                                ReplicaState.Status.TOMBSTONE,
+                                record.state().promised(),
+                                0,
+                                Digest.EMPTY);
+                pack = new PackName(record.epoch(), record.state().digest());
+                sealPosition = record.position();
             }
             case DROP -> {
                 clear(live);
+                pack = null;
                 state = null;
                 sealPosition = record.position();
             }
@@ -106,6 +124,9 @@ final class ChunkEntry {
             sealPosition = record.position();
         }
         state = next;
+        if (next.status() != ReplicaState.Status.TOMBSTONE) {
+            pack = null;
+        }
         dropStaged(next.promised(), live);
         if (next.status() == ReplicaState.Status.DAMAGED && record.kind() == LogRecord.Kind.STATE) {
             clear(live);
@@ -185,7 +206,7 @@ final class ChunkEntry {
         for (var fixes : staged.values()) {
             size += 12 + fixes.count() * WORDS * Long.BYTES;
         }
-        var out = ByteBuffer.allocate(size);
+        var out = ByteBuffer.allocate(size + (pack == null ? 0 : 3 * Long.BYTES));
         out.put(VERSION).put((byte) known.status().ordinal());
         out.putLong(known.promised()).putLong(known.sealed());
         out.putLong(known.digest().high()).putLong(known.digest().low());
@@ -197,6 +218,9 @@ final class ChunkEntry {
                     out.putLong(epoch);
                     putWords(out, fixes.words(), fixes.count());
                 });
+        if (pack != null) {
+            out.putLong(pack.pack()).putLong(pack.label().high()).putLong(pack.label().low());
+        }
         return out.array();
     }
 
@@ -221,6 +245,9 @@ final class ChunkEntry {
             for (int j = 0; j < part.length / WORDS; j++) {
                 fixes.put(part, j, (_, _) -> {}); // countLive counts them
             }
+        }
+        if (in.hasRemaining()) {
+            entry.pack = new PackName(in.getLong(), new Digest(in.getLong(), in.getLong()));
         }
         return entry;
     }

@@ -24,6 +24,7 @@ import org.keelfs.node.store.RunWords;
 import org.keelfs.node.store.SectorIndex;
 import org.keelfs.register.Digest;
 import org.keelfs.register.NonVoting;
+import org.keelfs.register.PackName;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ReplicaTable;
@@ -224,6 +225,24 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                 var _ = append(LogRecord.move(chunk, values), values);
             }
         }
+    }
+
+    /**
+     * Replaces a chunk by a tombstone that names its pack, and returns the position of the record.
+     * The caller holds the chunk's lock.
+     */
+    public long entombForPack(ChunkId chunk, long epoch, PackName name) {
+        ChunkEntry entry = entry(chunk);
+        if (name.equals(entry.pack)) {
+            return entry.position;
+        }
+        long promised = Math.max(epoch, entry.state == null ? 0 : entry.state.promised());
+        return append(LogRecord.packed(chunk.value(), promised, name), List.of());
+    }
+
+    /** The pack that the tombstone of a chunk names, or null. The caller holds the chunk's lock. */
+    public @Nullable PackName packOf(ChunkId chunk) {
+        return entry(chunk).pack;
     }
 
     private void raiseFloor(long epoch, long position) {

@@ -11,6 +11,7 @@ import org.keelfs.node.store.GroupCommit;
 import org.keelfs.register.DropOutcome;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.PackCodec;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,11 +40,17 @@ public final class DropService {
             var chunk = new ChunkId(drop.getChunk());
             synchronized (index.lock(chunk)) {
                 var outcome =
-                        register.onDrop(
-                                chunk,
-                                drop.getFencedEpoch(),
-                                drop.getTombstone(),
-                                new RecordsOnly(index));
+                        drop.hasPack()
+                                ? new DropOutcome.Dropped(
+                                        index.entombForPack(
+                                                chunk,
+                                                drop.getFencedEpoch(),
+                                                PackCodec.decode(drop.getPack())))
+                                : register.onDrop(
+                                        chunk,
+                                        drop.getFencedEpoch(),
+                                        drop.getTombstone(),
+                                        new RecordsOnly(index));
                 switch (outcome) {
                     case DropOutcome.Dropped(long position) ->
                             commit.onDurable(position, () -> dropped.add(chunk.value()));

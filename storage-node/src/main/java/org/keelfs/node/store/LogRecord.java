@@ -5,6 +5,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 import org.keelfs.register.Digest;
+import org.keelfs.register.PackName;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaState;
 import org.keelfs.register.ValueRun;
@@ -31,7 +32,9 @@ public final class LogRecord {
         MOVE,
         /** Proves what was durable, and nothing else. */
         COMMIT_MARK,
-        UNSTAGE
+        UNSTAGE,
+        /** A tombstone that names a pack. The epoch and the digest of the record hold the name. */
+        PACKED
     }
 
     private static final ReplicaState NO_STATE =
@@ -86,6 +89,12 @@ public final class LogRecord {
     /** New bytes for sectors of a chunk that keep their timestamps. */
     public static LogRecord move(long chunk, List<ValueRun> values) {
         return ofValues(Kind.MOVE, chunk, NO_STATE, 0, values);
+    }
+
+    /** The tombstone of a chunk that is packed. */
+    public static LogRecord packed(long chunk, long promised, PackName name) {
+        var state = new ReplicaState(ReplicaState.Status.TOMBSTONE, promised, 0, name.label());
+        return new LogRecord(Kind.PACKED, chunk, state, name.pack(), new long[0], 0);
     }
 
     static LogRecord commitMark() {
@@ -169,7 +178,7 @@ public final class LogRecord {
         return state;
     }
 
-    /** For STAGE the epoch of its INSTALL, for FLOOR the floor. */
+    /** For STAGE the epoch of its INSTALL, for FLOOR the floor, for PACKED the pack. */
     public long epoch() {
         return epoch;
     }

@@ -26,7 +26,7 @@ import org.keelfs.register.ReplicaState;
  *     40    8  promised
  *     48    8  sealed
  *     56   16  digest
- *     72    8  epoch (STAGE, FLOOR)
+ *     72    8  epoch (STAGE, FLOOR), or pack (PACKED)
  *     80 32*n  runs: first 4, count * 4 + lost * 2 + hole 4, timestamp 24
  *      -       stored sectors of the runs that are no holes, in their order; each carries its own CRC
  *      -       zeros up to the next multiple of 64

@@ -1,0 +1,187 @@
+package org.keelfs.metadata.fsck;
+
+import com.google.protobuf.MessageLite;
+import com.google.protobuf.Parser;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.NodeRow;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+import org.keelfs.wire.proto.InspectProto.InspectChunksReply;
+import org.keelfs.wire.proto.InspectProto.InspectChunksRequest;
+import org.keelfs.wire.proto.InspectProto.ListChunksReply;
+import org.keelfs.wire.proto.InspectProto.ListChunksRequest;
+
+/**
+ * Asks nodes for fragments and tombstones. A node that fails to answer is not asked again. Confined
+ * to the check's thread.
+ */
+final class FragmentQuery {
+    /** Ids of one call, as inspect.proto allows. */
+    static final int CHUNKS_MAX = 128;
+
+    /** A slow disk reads 128 labels in this time, or the largest fragment: 32 MiB. */
+    private static final long TIMEOUT_MS = 30_000;
+
+    private static final int ATTEMPTS = 3;
+    private static final long PAUSE_MS = 250;
+
+    private final Fsck.Parts parts;
+    private final TableCheck.Steps steps;
+    private final Set<NodeId> silent;
+
+    /** What a node reads besides its index. */
+    enum Depth {
+        INDEX,
+        LABELS,
+        HASHES
+    }
+
+    /** A chunk or a fragment at a node. */
+    record Held(NodeId node, ChunkId id) {
+        static Held of(Fragment fragment) {
+            return new Held(fragment.node(), fragment.id());
+        }
+    }
+
+    /**
+     * @param silent the nodes that are not asked; gets those that fail to answer
+     */
+    FragmentQuery(Fsck.Parts parts, TableCheck.Steps steps, Set<NodeId> silent) {
+        this.parts = parts;
+        this.steps = steps;
+        this.silent = silent;
+    }
+
+    /** The nodes that are not removed. */
+    List<NodeId> present() {
+        return CheckWaits.await(
+                CompletableFuture.supplyAsync(
+                        () ->
+                                parts.nodes().all().stream()
+                                        .map(NodeTable.Node::row)
+                                        .filter(row -> !row.gone())
+                                        .map(NodeRow::id)
+                                        .toList(),
+                        parts.executor()));
+    }
+
+    /** The answers. A silent node gives none. A removed node has nothing. */
+    Map<Held, ChunkFacts> inspect(List<Held> asked, Depth depth) throws InterruptedException {
+        Map<Held, ChunkFacts> facts = new HashMap<>();
+        Map<NodeId, List<Held>> left = new TreeMap<>();
+        List<NodeId> present = present();
+        for (Held each : asked) {
+            if (present.contains(each.node())) {
+                left.computeIfAbsent(each.node(), _ -> new ArrayList<>()).add(each);
+            } else {
+                facts.put(each, ChunkFacts.getDefaultInstance());
+            }
+        }
+        int max = depth == Depth.HASHES ? 1 : CHUNKS_MAX;
+        while (!left.isEmpty()) {
+            Map<NodeId, MessageLite> requests = new TreeMap<>();
+            left.forEach(
+                    (node, ids) ->
+                            requests.put(
+                                    node,
+                                    request(ids.subList(0, Math.min(max, ids.size())), depth)));
+            Map<NodeId, InspectChunksReply> replies =
+                    call(RpcMethod.INSPECT_CHUNKS, requests, InspectChunksReply.parser());
+            replies.forEach(
+                    (node, reply) -> {
+                        List<Held> ids = Objects.requireNonNull(left.get(node));
+                        if (reply.getChunksCount() == Math.min(max, ids.size())) {
+                            reply.getChunksList()
+                                    .forEach(each -> facts.put(ids.removeFirst(), each));
+                        } else {
+                            silent.add(node);
+                        }
+                    });
+            left.entrySet()
+                    .removeIf(each -> each.getValue().isEmpty() || silent.contains(each.getKey()));
+        }
+        return facts;
+    }
+
+    private static InspectChunksRequest request(List<Held> ids, Depth depth) {
+        return InspectChunksRequest.newBuilder()
+                .addAllChunks(ids.stream().map(each -> each.id().value()).toList())
+                .setLabels(depth == Depth.LABELS)
+                .setHashes(depth == Depth.HASHES)
+                .build();
+    }
+
+    /** The next ids that a node has. Empty at the end, and for a silent node. */
+    List<Held> list(NodeId node, long after) throws InterruptedException {
+        var request = ListChunksRequest.newBuilder().setAfter(after).build();
+        ListChunksReply reply =
+                call(RpcMethod.LIST_CHUNKS, Map.of(node, request), ListChunksReply.parser())
+                        .get(node);
+        return reply == null
+                ? List.of()
+                : reply.getChunksList().stream()
+                        .filter(id -> id > after)
+                        .sorted()
+                        .map(id -> new Held(node, new ChunkId(id)))
+                        .toList();
+    }
+
+    /** Calls the nodes in parallel. Each node without a reply is silent afterwards. */
+    private <R extends MessageLite> Map<NodeId, R> call(
+            RpcMethod method, Map<NodeId, MessageLite> requests, Parser<R> parser)
+            throws InterruptedException {
+        Map<NodeId, R> replies = new TreeMap<>();
+        Set<NodeId> open = new TreeSet<>(requests.keySet());
+        open.removeAll(silent);
+        for (int attempt = 0; attempt < ATTEMPTS && !open.isEmpty(); attempt++) {
+            TimeUnit.MILLISECONDS.sleep(attempt * PAUSE_MS);
+            Map<NodeId, CompletableFuture<Optional<R>>> calls = new TreeMap<>();
+            open.forEach(
+                    node ->
+                            calls.put(
+                                    node,
+                                    send(
+                                            node,
+                                            method,
+                                            Objects.requireNonNull(requests.get(node)),
+                                            parser)));
+            calls.forEach(
+                    (node, call) ->
+                            CheckWaits.await(call).ifPresent(reply -> replies.put(node, reply)));
+            open.removeAll(replies.keySet());
+            steps.onRows(0);
+        }
+        silent.addAll(open);
+        return replies;
+    }
+
+    private <R extends MessageLite> CompletableFuture<Optional<R>> send(
+            NodeId node, RpcMethod method, MessageLite request, Parser<R> parser) {
+        return CompletableFuture.completedFuture(node)
+                .thenComposeAsync(parts.query()::clientOf, parts.executor())
+                .thenCompose(client -> client.call(method, request, TIMEOUT_MS))
+                .thenApply(
+                        reply -> {
+                            try {
+                                return Optional.of(reply.decode(parser));
+                            } finally {
+                                reply.release();
+                            }
+                        })
+                .exceptionally(_ -> Optional.empty());
+    }
+}

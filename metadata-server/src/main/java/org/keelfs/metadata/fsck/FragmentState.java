@@ -1,0 +1,62 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.register.Digest;
+import org.keelfs.register.SectorHash;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+
+/** A fragment as its node has it. */
+enum FragmentState {
+    GOOD("is good"),
+    /** The node may have the fragment. */
+    SILENT("has no answer"),
+    /** The other sectors still serve reads. */
+    DAMAGED("has damaged sectors"),
+    MISSING("is missing"),
+    WRONG("has another SHA-256");
+
+    /** The words for this state in a message. */
+    final String text;
+
+    FragmentState(String text) {
+        this.text = text;
+    }
+
+    /**
+     * @param facts the answer of the node, or null
+     */
+    static FragmentState of(PackRow pack, Fragment fragment, @Nullable ChunkFacts facts) {
+        if (facts == null) {
+            return SILENT;
+        }
+        Digest whole =
+                SectorHash.of(
+                        new SectorRun(0, pack.form().stripes().fragmentSectors()),
+                        fragment.timestamp());
+        if (facts.getSealed() != fragment.epoch()
+                || !whole.equals(new Digest(facts.getDigestHigh(), facts.getDigestLow()))) {
+            return MISSING;
+        }
+        if (facts.getDamaged()) {
+            return DAMAGED;
+        }
+        return facts.getSha256().isEmpty()
+                        || Arrays.equals(facts.getSha256().toByteArray(), fragment.sha256())
+                ? GOOD
+                : WRONG;
+    }
+
+    /** Whether the node has no use for a read or a rebuild, now or later. */
+    boolean isLost() {
+        return this == MISSING || this == WRONG;
+    }
+
+    /** Whether the node has answered that the fragment is bad. */
+    boolean needsRebuild() {
+        return this == DAMAGED || isLost();
+    }
+}

@@ -1,0 +1,59 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.Collections;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.register.PackName;
+
+/** Decides whether a chunk of a restored row was packed since the copy. Pure. */
+final class PackChoice {
+    private PackChoice() {}
+
+    /** The tombstone of one node. */
+    record PackTombstone(PackName name, long promised) {}
+
+    /**
+     * Returns the pack that has the chunk now, or null if the replicas decide.
+     *
+     * @param replicas of all nodes
+     * @param lacksBase whether the row lies over a pack that is lost. Its replicas are of no use
+     *     then
+     */
+    static @Nullable PackName choose(
+            ChunkRow row,
+            List<Replica> replicas,
+            List<PackTombstone> tombstones,
+            boolean lacksBase) {
+        int majority = row.replicas().majority();
+        List<PackName> names = tombstones.stream().map(PackTombstone::name).toList();
+        List<PackName> confirmed =
+                names.stream()
+                        .distinct()
+                        .filter(name -> Collections.frequency(names, name) >= majority)
+                        .toList();
+        List<PackName> candidates =
+                confirmed.isEmpty() ? names.stream().distinct().toList() : confirmed;
+        if (candidates.size() != 1) {
+            return null;
+        }
+        PackName name = candidates.getFirst();
+        long packedIn =
+                tombstones.stream()
+                        .filter(each -> each.name().equals(name))
+                        .mapToLong(PackTombstone::promised)
+                        .min()
+                        .orElseThrow();
+        List<Replica> holders = replicas.stream().filter(ReplicaChoice::holds).toList();
+        // A later seal shows that an earlier restore has put the replicas into use again.
+        long later = holders.stream().filter(each -> each.sealed() > packedIn).count();
+        if (!confirmed.isEmpty()) {
+            return later < majority ? name : null;
+        }
+        // One node alone must not give a chunk other contents while something else is left.
+        boolean hasOther =
+                holders.size() >= majority
+                        || replicas.stream().anyMatch(r -> !r.answers() && !r.isLost());
+        return later == 0 && (lacksBase || !hasOther) ? name : null;
+    }
+}

@@ -1,0 +1,221 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.command.RestoreStep;
+import org.keelfs.metadata.fsck.FragmentQuery.Depth;
+import org.keelfs.metadata.fsck.FragmentQuery.Held;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.parity.FragmentLabel;
+import org.keelfs.register.PackName;
+import org.keelfs.wire.PackCodec;
+
+/**
+ * The part of {@link ReplicaSearch} for packs. It finds the fragments that have moved since the
+ * copy, and the packs of the chunks that were packed since. Confined to the check's thread.
+ */
+final class PackSearch {
+    private final MetadataLog log;
+    private final FragmentQuery query;
+
+    /** Packs of which fewer than k fragments were found. */
+    private final Set<Long> lost = new HashSet<>();
+
+    /** Listed at the first need: a cluster without packs has none. */
+    private @Nullable StrayFragments strays;
+
+    private boolean repacked;
+
+    PackSearch(MetadataLog log, FragmentQuery query) {
+        this.log = log;
+        this.query = query;
+    }
+
+    private StrayFragments strays() throws InterruptedException {
+        if (strays == null) {
+            strays = new StrayFragments(log, query);
+        }
+        return strays;
+    }
+
+    /**
+     * Corrects the places in the rows of all packs. Returns false when the search has to begin
+     * anew.
+     */
+    boolean searchFragments(long restore) throws InterruptedException {
+        List<PackRow> packs = packsAfter(0);
+        while (!packs.isEmpty()) {
+            var facts = query.inspect(PackVerdict.fragmentsOf(packs), Depth.INDEX);
+            List<ChunkChange> changes = new ArrayList<>();
+            for (PackRow pack : packs) {
+                PackVerdict verdict = PackVerdict.of(pack, facts);
+                if (!verdict.isGood()) {
+                    changes.add(new ChunkChange.FragmentsFound(withStrays(verdict)));
+                }
+            }
+            if (!changes.isEmpty()
+                    && !CheckWaits.await(
+                            log.submitSynced(new RestoreStep.Found(restore, changes, 0)))) {
+                return false;
+            }
+            packs = packsAfter(packs.getLast().id());
+        }
+        return true;
+    }
+
+    private List<PackRow> packsAfter(long id) {
+        return log.readCommitted(tables -> tables.packs().packsAfter(id, FragmentQuery.CHUNKS_MAX));
+    }
+
+    /** The row with a stray in place of each fragment that is not good. */
+    private PackRow withStrays(PackVerdict verdict) throws InterruptedException {
+        PackRow pack = verdict.pack();
+        List<Fragment> fragments = new ArrayList<>(pack.fragments());
+        int usable = 0;
+        for (int i = 0; i < fragments.size(); i++) {
+            FragmentState state = verdict.states().get(i);
+            Fragment other = state == FragmentState.GOOD ? null : strays().find(pack, i);
+            if (other != null) {
+                fragments.set(i, other);
+            }
+            usable +=
+                    other != null || state == FragmentState.GOOD || state == FragmentState.DAMAGED
+                            ? 1
+                            : 0;
+        }
+        if (usable < pack.form().code().data()) {
+            lost.add(pack.id());
+        } else {
+            lost.remove(pack.id());
+        }
+        return pack.withFragments(fragments);
+    }
+
+    /** The tombstones that name a pack, for each of these chunks. */
+    Map<ChunkId, List<PackChoice.PackTombstone>> tombstones(Set<ChunkId> chunks)
+            throws InterruptedException {
+        List<Held> asked =
+                query.present().stream()
+                        .flatMap(node -> chunks.stream().map(id -> new Held(node, id)))
+                        .toList();
+        Map<ChunkId, List<PackChoice.PackTombstone>> found = new HashMap<>();
+        query.inspect(asked, Depth.INDEX)
+                .forEach(
+                        (held, facts) -> {
+                            if (facts.hasPack()) {
+                                found.computeIfAbsent(held.id(), _ -> new ArrayList<>())
+                                        .add(
+                                                new PackChoice.PackTombstone(
+                                                        PackCodec.decode(facts.getPack()),
+                                                        facts.getPromised()));
+                            }
+                        });
+        return found;
+    }
+
+    /** {@link PackChoice#choose}. */
+    @Nullable PackName choose(
+            ChunkRow row, List<Replica> replicas, List<PackChoice.PackTombstone> tombstones) {
+        return PackChoice.choose(row, replicas, tombstones, lost.contains(row.pack()));
+    }
+
+    /**
+     * The change that makes a chunk a packed one. Null if the pack has fewer than k fragments, or
+     * is of another volume.
+     */
+    ChunkChange.@Nullable Repacked repack(ChunkRow row, PackName name) throws InterruptedException {
+        PackRow known = log.readCommitted(tables -> tables.packs().pack(name.pack()));
+        PackRow pack = known == null ? fromLabels(name) : known;
+        InodeRow file = log.readCommitted(tables -> tables.inode(row.inode()));
+        if (pack == null
+                || lost.contains(pack.id())
+                || !FragmentLabel.nameOf(pack).equals(name)
+                || (file != null && file.volume() != pack.volume())) {
+            return null;
+        }
+        repacked = true;
+        return new ChunkChange.Repacked(
+                row.id(),
+                pack,
+                row.copies() == 0
+                        ? List.of()
+                        : log.readCommitted(tables -> copiesOf(tables, row.id())));
+    }
+
+    private static List<ChunkId> copiesOf(Tables tables, ChunkId origin) {
+        List<ChunkId> copies = new ArrayList<>();
+        List<ChunkRow> rows = tables.chunksAfter(origin.value(), TableCheck.PAGE);
+        while (!rows.isEmpty()) {
+            rows.stream()
+                    .filter(row -> origin.equals(row.origin()))
+                    .forEach(row -> copies.add(row.id()));
+            rows = tables.chunksAfter(rows.getLast().id().value(), TableCheck.PAGE);
+        }
+        return copies;
+    }
+
+    /**
+     * A fragment that is not found gets its first id, and a node that lacks it. Healing then
+     * rebuilds the fragment.
+     */
+    private @Nullable PackRow fromLabels(PackName name) throws InterruptedException {
+        PackRow label = strays().rowOf(name);
+        if (label == null) {
+            return null;
+        }
+        PackRow pack =
+                withStrays(
+                        new PackVerdict(
+                                label,
+                                Collections.nCopies(
+                                        label.fragments().size(), FragmentState.MISSING)));
+        List<Fragment> fragments = new ArrayList<>(pack.fragments());
+        List<NodeId> nodes = query.present();
+        for (int i = 0; i < fragments.size(); i++) {
+            if (fragments.get(i).id().value() == 0) {
+                NodeId node =
+                        Collections.min(
+                                nodes,
+                                Comparator.comparingLong(
+                                        id ->
+                                                fragments.stream()
+                                                        .filter(each -> each.node().equals(id))
+                                                        .count()));
+                fragments.set(
+                        i,
+                        new Fragment(
+                                StrayFragments.firstId(pack, i),
+                                node,
+                                pack.epoch(),
+                                fragments.get(i).sha256()));
+            }
+        }
+        return pack.withFragments(fragments);
+    }
+
+    /**
+     * Whether the missing chunks are to be searched once more. A chunk that gets its pack leaves
+     * its unfinished copies missing. It may also free a pack that another tombstone names.
+     */
+    boolean beginAgain() {
+        boolean again = repacked;
+        repacked = false;
+        strays = null;
+        return again;
+    }
+}

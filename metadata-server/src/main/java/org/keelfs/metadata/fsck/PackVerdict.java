@@ -1,0 +1,95 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.List;
+import java.util.Map;
+import java.util.StringJoiner;
+import java.util.stream.IntStream;
+import org.keelfs.metadata.fsck.Finding.Kind;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+
+/**
+ * The state of all fragments of a pack.
+ *
+ * @param states in the order of the fragments
+ */
+record PackVerdict(PackRow pack, List<FragmentState> states) {
+    /**
+     * @param facts the answers of the nodes
+     */
+    static PackVerdict of(PackRow pack, Map<FragmentQuery.Held, ChunkFacts> facts) {
+        return new PackVerdict(
+                pack,
+                pack.fragments().stream()
+                        .map(
+                                each ->
+                                        FragmentState.of(
+                                                pack, each, facts.get(FragmentQuery.Held.of(each))))
+                        .toList());
+    }
+
+    /** The fragments of these packs, as questions for their nodes. */
+    static List<FragmentQuery.Held> fragmentsOf(List<PackRow> packs) {
+        return packs.stream()
+                .flatMap(pack -> pack.fragments().stream())
+                .map(FragmentQuery.Held::of)
+                .toList();
+    }
+
+    boolean isGood() {
+        return states.stream().allMatch(FragmentState.GOOD::equals);
+    }
+
+    /** A silent node may have its fragment. Damaged fragments may still give each stripe. */
+    Kind kind() {
+        int spare = pack.form().code().parity();
+        if (states.stream().filter(FragmentState::isLost).count() > spare) {
+            return Kind.LOST;
+        }
+        return states.stream().filter(each -> each.isLost() || each == FragmentState.SILENT).count()
+                        > spare
+                ? Kind.UNUSABLE
+                : Kind.DEGRADED;
+    }
+
+    /** The indexes of the fragments that their nodes have called bad. */
+    List<Integer> bad() {
+        return IntStream.range(0, states.size())
+                .filter(i -> states.get(i).needsRebuild())
+                .boxed()
+                .toList();
+    }
+
+    boolean isRepairable() {
+        return kind() == Kind.DEGRADED && !bad().isEmpty();
+    }
+
+    /**
+     * For the report.
+     *
+     * @param names of the nodes
+     * @param note the result of the repair, or empty
+     */
+    Finding finding(Map<NodeId, String> names, String note) {
+        var detail =
+                new StringJoiner(
+                        ", ",
+                        "pack %d (%s): ".formatted(pack.id(), pack.form().code()),
+                        note.isEmpty() ? "" : "; " + note);
+        for (int i = 0; i < states.size(); i++) {
+            NodeId node = pack.fragments().get(i).node();
+            if (states.get(i) != FragmentState.GOOD) {
+                detail.add(
+                        "fragment %d on node %d (%s) %s"
+                                .formatted(
+                                        i,
+                                        node.value(),
+                                        names.getOrDefault(node, "unknown"),
+                                        states.get(i).text));
+            }
+        }
+        return new Finding(kind(), null, new ChunkId(pack.id()), detail.toString(), null);
+    }
+}

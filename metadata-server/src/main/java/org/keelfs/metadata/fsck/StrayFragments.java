@@ -1,0 +1,137 @@
+package org.keelfs.metadata.fsck;
+
+import com.google.protobuf.InvalidProtocolBufferException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.fsck.FragmentQuery.Depth;
+import org.keelfs.metadata.fsck.FragmentQuery.Held;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.parity.FragmentLabel;
+import org.keelfs.register.PackName;
+import org.keelfs.wire.PackCodec;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
+
+/**
+ * The fragments that nodes have and no restored row knows, by their labels. Confined to the check's
+ * thread.
+ */
+final class StrayFragments {
+    private final FragmentQuery query;
+    private final Map<PackName, List<Stray>> found = new HashMap<>();
+
+    private record Stray(Held held, int index, long epoch) {}
+
+    /** Lists the chunks of all nodes, and reads the labels of the unknown ones. */
+    StrayFragments(MetadataLog log, FragmentQuery query) throws InterruptedException {
+        this.query = query;
+        for (NodeId node : query.present()) {
+            List<Held> page = query.list(node, 0);
+            while (!page.isEmpty()) {
+                List<Held> all = page;
+                List<Held> unknown =
+                        log.readCommitted(
+                                tables ->
+                                        all.stream()
+                                                .filter(each -> isUnknown(tables, each.id()))
+                                                .toList());
+                query.inspect(unknown, Depth.LABELS).forEach(this::add);
+                page = query.list(node, page.getLast().id().value());
+            }
+        }
+    }
+
+    private static boolean isUnknown(Tables tables, ChunkId id) {
+        return tables.chunk(id) == null
+                && tables.packs().packOf(id) == null
+                && tables.packs().packed(id) == null;
+    }
+
+    private void add(Held held, ChunkFacts facts) {
+        if (labelOf(facts) instanceof FragmentLabelValue label) {
+            found.computeIfAbsent(FragmentLabel.nameOf(label.getPack()), _ -> new ArrayList<>())
+                    .add(new Stray(held, label.getIndex(), facts.getSealed()));
+        }
+    }
+
+    private static @Nullable FragmentLabelValue labelOf(@Nullable ChunkFacts facts) {
+        try {
+            return facts == null || facts.getLabel().isEmpty()
+                    ? null
+                    : FragmentLabelValue.parseFrom(facts.getLabel());
+        } catch (InvalidProtocolBufferException _) {
+            return null;
+        }
+    }
+
+    /** The row of a pack without places, or null if no label has this name. */
+    @Nullable PackRow rowOf(PackName name) throws InterruptedException {
+        for (Stray stray : found.getOrDefault(name, List.of())) {
+            FragmentLabelValue label =
+                    labelOf(query.inspect(List.of(stray.held), Depth.LABELS).get(stray.held));
+            if (label != null
+                    && FragmentLabel.nameOf(label.getPack()).equals(name)
+                    && decode(label) instanceof PackRow row) {
+                return row;
+            }
+        }
+        return null;
+    }
+
+    private static @Nullable PackRow decode(FragmentLabelValue label) {
+        try {
+            return PackCodec.decode(label.getPack());
+        } catch (FsException | IllegalArgumentException _) {
+            return null;
+        }
+    }
+
+    /**
+     * The best copy of a fragment, or null. Only the packer could write under the first id of a
+     * fragment. A copy under another id has to prove its hash, or else comes last: the tags of its
+     * undamaged sectors still protect each read.
+     */
+    @Nullable Fragment find(PackRow pack, int index) throws InterruptedException {
+        ChunkId first = firstId(pack, index);
+        List<Stray> strays =
+                found.getOrDefault(FragmentLabel.nameOf(pack), List.of()).stream()
+                        .filter(each -> each.index == index)
+                        .sorted(Comparator.comparing(each -> each.held.id().value()))
+                        .toList();
+        Fragment damaged = null;
+        for (Stray stray : strays) {
+            var fragment =
+                    new Fragment(
+                            stray.held.id(),
+                            stray.held.node(),
+                            stray.epoch,
+                            pack.fragments().get(index).sha256());
+            Depth depth = fragment.id().equals(first) ? Depth.INDEX : Depth.HASHES;
+            FragmentState state =
+                    FragmentState.of(
+                            pack,
+                            fragment,
+                            query.inspect(List.of(stray.held), depth).get(stray.held));
+            if (state == FragmentState.GOOD) {
+                return fragment;
+            }
+            damaged = damaged == null && state == FragmentState.DAMAGED ? fragment : damaged;
+        }
+        return damaged;
+    }
+
+    /** The id under which the packer has written a fragment. */
+    static ChunkId firstId(PackRow pack, int index) {
+        return new ChunkId(pack.id() + 1 + index);
+    }
+}

@@ -1,0 +1,190 @@
+package org.keelfs.node.service;
+
+import com.google.protobuf.ByteString;
+import com.google.protobuf.MessageLite;
+import java.nio.ByteBuffer;
+import java.security.MessageDigest;
+import java.util.Arrays;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.keelfs.buffer.BufferPool;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
+import org.keelfs.model.Stripes;
+import org.keelfs.model.Timestamp;
+import org.keelfs.node.index.ChunkIndex;
+import org.keelfs.node.store.SectorStore;
+import org.keelfs.parity.FragmentLabel;
+import org.keelfs.register.PackName;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.ReplicaState;
+import org.keelfs.register.StampRun;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.PackCodec;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+import org.keelfs.wire.proto.InspectProto.InspectChunksReply;
+import org.keelfs.wire.proto.InspectProto.InspectChunksRequest;
+import org.keelfs.wire.proto.InspectProto.ListChunksReply;
+import org.keelfs.wire.proto.InspectProto.ListChunksRequest;
+import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
+
+/**
+ * Tells fsck which fragments and tombstones this node has. Any thread.
+ *
+ * @param worker runs the calls, which wait for the disk
+ */
+public record InspectService(
+        SectorStore store, ChunkIndex index, BufferPool pool, Executor worker) {
+    /** Chunks of one answer to LIST_CHUNKS. */
+    private static final int LISTED_MAX = 4_096;
+
+    /** Sectors read at a time. */
+    private static final int SECTORS_MAX = 64;
+
+    private static final long MEMORY_TIMEOUT_MS = 10_000;
+    private static final SectorRun ALL = new SectorRun(0, Integer.MAX_VALUE);
+
+    /** Answers LIST_CHUNKS. */
+    public void onList(RpcRequest rpc) {
+        long after = rpc.decode(ListChunksRequest.parser()).getAfter();
+        answer(
+                rpc,
+                () ->
+                        ListChunksReply.newBuilder()
+                                .addAllChunks(
+                                        Arrays.stream(index.chunksFrom(after + 1, LISTED_MAX))
+                                                .boxed()
+                                                .toList())
+                                .build());
+    }
+
+    /** Answers INSPECT_CHUNKS. */
+    public void onInspect(RpcRequest rpc) {
+        InspectChunksRequest request = rpc.decode(InspectChunksRequest.parser());
+        answer(
+                rpc,
+                () -> {
+                    var reply = InspectChunksReply.newBuilder();
+                    for (long chunk : request.getChunksList()) {
+                        reply.addChunks(inspect(new ChunkId(chunk), request));
+                    }
+                    return reply.build();
+                });
+    }
+
+    private void answer(RpcRequest rpc, Callable<MessageLite> work) {
+        try {
+            worker.execute(
+                    () -> {
+                        try {
+                            rpc.reply(work.call());
+                        } catch (Exception e) {
+                            rpc.fail(RpcStatus.FAILED, "reading the store failed: " + e);
+                        }
+                    });
+        } catch (RejectedExecutionException e) {
+            rpc.fail(RpcStatus.BUSY, "too many checks wait for the disk");
+        }
+    }
+
+    private ChunkFacts inspect(ChunkId chunk, InspectChunksRequest request)
+            throws InterruptedException {
+        var facts = ChunkFacts.newBuilder();
+        int sectors = 0;
+        long position;
+        synchronized (index.lock(chunk)) {
+            ReplicaState state = index.state(chunk);
+            position = index.position(chunk);
+            if (state != null && index.packOf(chunk) instanceof PackName name) {
+                facts.setPack(PackCodec.encode(name)).setPromised(state.promised());
+            } else if (state != null && state.status() == ReplicaState.Status.LIVE) {
+                facts.setSealed(state.sealed())
+                        .setDigestHigh(state.digest().high())
+                        .setDigestLow(state.digest().low())
+                        .setDamaged(index.damaged(chunk, ALL));
+                sectors = fragmentSectors(index.stamps(chunk, ALL), state.sealed());
+            }
+        }
+        store.commit().awaitDurable(position);
+        if (sectors > 0 && request.getLabels()) {
+            var _ =
+                    read(
+                            chunk,
+                            new SectorRun(0, Stripes.LABEL_SECTORS),
+                            bytes -> {
+                                if (FragmentLabel.read(bytes) instanceof FragmentLabelValue label) {
+                                    facts.setLabel(label.toByteString());
+                                }
+                            });
+        }
+        if (sectors > 0 && request.getHashes()) {
+            ByteString hash = hash(chunk, sectors);
+            facts.setSha256(hash).setDamaged(hash.isEmpty());
+        }
+        return facts.build();
+    }
+
+    /** The number of sectors if these are the timestamps of a fragment, else 0. */
+    private static int fragmentSectors(List<StampRun> stamps, long epoch) {
+        if (stamps.size() != 1) {
+            return 0;
+        }
+        SectorRun run = stamps.getFirst().run();
+        return run.first() == 0
+                        && stamps.getFirst()
+                                .equals(new StampRun(run, Timestamp.ofPack(epoch), false))
+                ? run.count()
+                : 0;
+    }
+
+    /** Empty if a sector is damaged, also that of the label. */
+    private ByteString hash(ChunkId chunk, int sectors) throws InterruptedException {
+        MessageDigest hash = Sha256.begin();
+        boolean whole = read(chunk, new SectorRun(0, Stripes.LABEL_SECTORS), _ -> {});
+        for (int at = Stripes.LABEL_SECTORS; at < sectors; at += SECTORS_MAX) {
+            whole &=
+                    read(
+                            chunk,
+                            SectorRun.between(at, Math.min(sectors, at + SECTORS_MAX)),
+                            hash::update);
+        }
+        return whole ? ByteString.copyFrom(hash.digest()) : ByteString.EMPTY;
+    }
+
+    /** Passes on the stored sectors of a run. Returns false if one is damaged. */
+    private boolean read(ChunkId chunk, SectorRun run, Consumer<ByteBuffer> out)
+            throws InterruptedException {
+        LocatedRead located;
+        long position;
+        synchronized (index.lock(chunk)) {
+            located = LocatedRead.of(0, chunk, run, index, store.log(), false);
+            position = index.position(chunk, run);
+        }
+        if (located == null) {
+            return false;
+        }
+        try {
+            store.commit().awaitDurable(position);
+            var fetched = located.fetch(pool.allocate(located.bytes(), MEMORY_TIMEOUT_MS), index);
+            boolean good =
+                    fetched.reply() instanceof RegisterReply.Values
+                            && located.bytes() == run.count() * Payload.STORED_SECTOR_BYTES;
+            try {
+                if (good) {
+                    out.accept(fetched.memory().bytes());
+                }
+            } finally {
+                fetched.memory().release();
+            }
+            return good;
+        } finally {
+            located.release();
+        }
+    }
+}
