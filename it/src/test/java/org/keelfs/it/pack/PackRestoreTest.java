@@ -65,7 +65,7 @@ final class PackRestoreTest {
                 () ->
                         cluster.admin("status", "--json")
                                 .output()
-                                .matches("(?s).*\"GARBAGE\" ?: ?0\\b.*"));
+                                .matches("(?s).*\"garbageChunks\" ?: ?0\\b.*"));
     }
 
     @Test
