@@ -7,6 +7,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -18,14 +20,25 @@ import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 
 /** Files are packed, damaged and rebuilt. Then the metadata goes back to a time before that. */
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
 final class PackRestoreTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final String SERVER = "metadata1";
     private static final PackOptions XOR = PackHost.options("xor", false, true);
     private static final int UNHEALTHY = 8;
+
+    /** Only a whole chunk is cloned. */
+    private static final String FILES =
+            """
+            for f in plain early over deleted large; do head -c 600000 /dev/urandom > $f; done
+            dd if=plain of=equal status=none; dd if=early of=twin status=none
+            truncate -s 64M large; sync *
+            python3 -c 'import os; os.copy_file_range(0, 1, 64 << 20)' < large > clone; sync clone
+            """;
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     Path directory;
@@ -48,12 +61,16 @@ final class PackRestoreTest {
         }
     }
 
-    /** The lines of fsck without their details, sorted. */
+    /** The findings of fsck without their details, one for each file, sorted. */
     private static List<String> findings(Shell.Result result) {
         return result.output()
                 .lines()
                 .filter(line -> line.matches("(left|repaired) .*"))
-                .map(line -> line.substring(0, line.indexOf(": ")))
+                .map(line -> line.substring(0, line.indexOf(": ")).split(" ", 3))
+                .flatMap(
+                        words ->
+                                Stream.of(words[2].split(", "))
+                                        .map(path -> words[0] + " " + words[1] + " " + path))
                 .sorted()
                 .toList();
     }
@@ -65,7 +82,7 @@ final class PackRestoreTest {
                 () ->
                         cluster.admin("status", "--json")
                                 .output()
-                                .matches("(?s).*\"garbageChunks\" ?: ?0\\b.*"));
+                                .matches("(?s).*\"deletedChunksWaiting\" ?: ?0\\b.*"));
     }
 
     @Test
@@ -74,18 +91,15 @@ final class PackRestoreTest {
                 Cluster.builder().setting("heartbeat-ms", "500").start(directory.resolve("run"))) {
             cluster.environment().put("SUMS", directory.resolve("sums").toString());
             cluster.admin("heal", "pause").orThrow(); // Only fsck rebuilds.
-            sh(
-                    cluster,
-                    "for f in plain early over deleted; do head -c 600000 /dev/urandom > $f; done; dd if=plain of=equal status=none; dd if=early of=twin status=none; sync *; cp plain clone; sync clone");
+            sh(cluster, FILES);
             try (var host = new PackHost(cluster, "packer")) {
                 pack(host, Fate.PACKED, "early", "over", "deleted");
-                sh(
-                        cluster,
-                        "printf new | dd of=over seek=9 conv=notrunc,fsync status=none; sha256sum plain equal clone early twin over > $SUMS");
+                sh(cluster, "printf new | dd of=over seek=9 conv=notrunc,fsync status=none");
+                sh(cluster, "sha256sum plain equal large clone early twin over > $SUMS");
                 cluster.pause(SERVER); // As a snapshot of its file system.
                 bash(cluster, "cp -a '%s' copy");
                 cluster.resume(SERVER);
-                pack(host, Fate.PACKED, "plain", "over");
+                pack(host, Fate.PACKED, "plain", "over", "large");
                 pack(host, Fate.DEDUPLICATED, "equal", "twin");
             }
             sh(cluster, "rm deleted; sync .");
@@ -118,16 +132,14 @@ final class PackRestoreTest {
         cluster.stop("node1");
         assertTrue(StoreDamage.flip(cluster.data("node1"), 100_003) > 0);
         cluster.up();
-        List<String> files =
-                List.of(
-                        "main:/early, main:/twin",
-                        "main:/over",
-                        "main:/plain, main:/equal, main:/clone");
+        List<String> files = List.of("clone", "early", "equal", "large", "over", "plain", "twin");
         Shell.Result found = cluster.admin("fsck", "--deep");
         assertEquals(UNHEALTHY, found.exitCode(), found::toString);
-        assertEquals(files.stream().map(each -> "left degraded " + each).toList(), findings(found));
         assertEquals(
-                files.stream().map(each -> "repaired degraded " + each).toList(),
+                files.stream().map(each -> "left degraded main:/" + each).toList(),
+                findings(found));
+        assertEquals(
+                files.stream().map(each -> "repaired degraded main:/" + each).toList(),
                 findings(cluster.admin("fsck", "--repair")));
         awaitDeletions(cluster);
     }
