@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
@@ -31,7 +32,7 @@ import org.keelfs.model.ChunkId;
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class PackHealingTest {
-    private static final Duration WAIT = Duration.ofSeconds(120);
+    private static final Duration WAIT = Duration.ofSeconds(60);
     private static final String HEALTHY = "healthy: 1 pack has all of its fragments";
 
     /** The node of whose empty store the test has a copy. */
@@ -41,7 +42,6 @@ final class PackHealingTest {
     static Path directory;
 
     private Cluster cluster;
-    private PackHost host;
 
     @BeforeAll
     void start() {
@@ -60,14 +60,14 @@ final class PackHealingTest {
         sh(
                 "head -c 3000000 /dev/urandom > twin; dd if=twin of=%s/file conv=fsync status=none bs=1M"
                         .formatted(cluster.mount()));
-        host = new PackHost(cluster, "packer");
-        host.pack("file", PackHost.options("2+2", false, false));
+        try (var host = new PackHost(cluster, "packer")) {
+            host.pack("file", PackHost.options("2+2", false, false));
+        }
     }
 
     @AfterAll
     void stop() {
-        try (Cluster _ = cluster;
-                PackHost _ = host) {
+        try (Cluster _ = cluster) {
             // Closes what has started.
         }
     }
@@ -76,17 +76,31 @@ final class PackHealingTest {
         cluster.shell("set -e; cd " + directory + "; " + script, WAIT).orThrow();
     }
 
+    /** A client keeps the places that it knows while they work. So each look needs a new one. */
+    private ChunkPlaces places() {
+        try (var host = new PackHost(cluster, "packer")) {
+            return host.places("file", 0);
+        }
+    }
+
     private List<String> holders() {
-        return host.places("file", 0).fragmentNodes();
+        return places().fragmentNodes();
     }
 
     private String holderBut(List<String> others) {
         return holders().stream().filter(node -> !others.contains(node)).findFirst().orElseThrow();
     }
 
-    private ChunkId fragmentOn(String node) {
-        ChunkPlaces places = host.places("file", 0);
-        return places.pack().fragments().get(places.fragmentNodes().indexOf(node)).id();
+    private List<ChunkId> fragmentsOn(List<String> nodes) {
+        ChunkPlaces places = places();
+        return nodes.stream()
+                .map(
+                        node ->
+                                places.pack()
+                                        .fragments()
+                                        .get(places.fragmentNodes().indexOf(node))
+                                        .id())
+                .toList();
     }
 
     private void awaitStatus(String text) {
@@ -137,7 +151,7 @@ final class PackHealingTest {
     void flippedBitsAndAnOlderStoreAreHealedOnTheirOwnNodes() {
         String flipped = holderBut(List.of(RESTORED));
         List<String> hurt = List.of(RESTORED, flipped);
-        List<ChunkId> before = hurt.stream().map(this::fragmentOn).toList();
+        List<ChunkId> before = fragmentsOn(hurt);
         assertReadWithout(hurt);
         String refusal = cluster.admin("node", "remove", holderBut(hurt)).errors();
         assertTrue(refusal.contains("1 pack would have too few fragments to be read"), refusal);
@@ -146,10 +160,7 @@ final class PackHealingTest {
         assertTrue(StoreDamage.flip(cluster.data(flipped), 100_003) > 0);
         StoreDamage.scrubSoon(cluster.data(flipped));
         hurt.forEach(cluster::startServer);
-        Cluster.await(
-                WAIT,
-                "two rebuilds",
-                () -> hurt.stream().map(this::fragmentOn).noneMatch(before::contains));
+        Cluster.await(WAIT, "two rebuilds", () -> Collections.disjoint(before, fragmentsOn(hurt)));
         awaitStatus(HEALTHY);
 
         assertReadWithout(holders().stream().filter(node -> !hurt.contains(node)).toList());
