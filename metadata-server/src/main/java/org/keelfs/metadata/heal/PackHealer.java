@@ -91,7 +91,7 @@ public final class PackHealer {
         this.dueNs = context.clock().nanoTime();
     }
 
-    /** {@link FragmentSwaps#isPending}. */
+    /** Whether this is a rebuilt fragment that may still get a row. */
     public boolean isPending(ChunkId id) {
         return driver.isPending(id);
     }
