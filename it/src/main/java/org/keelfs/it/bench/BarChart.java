@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.function.ToDoubleFunction;
 
 /**
  * A picture (SVG) of rates side by side. Each line has one bar for each system, and the longest bar
@@ -40,11 +41,40 @@ final class BarChart {
                         .filter(rate -> !Double.isNaN(rate))
                         .max()
                         .orElse(1);
+        add(name, rates, _ -> highest);
+    }
+
+    /**
+     * A picture whose lines can be compared: the bars of one system have one scale.
+     *
+     * @param sameUnit whether all systems share this scale
+     */
+    static String of(
+            List<String> systems, Map<String, Map<String, Double>> lines, boolean sameUnit) {
+        var chart = new BarChart(systems);
+        ToDoubleFunction<String> highest =
+                system ->
+                        lines.values().stream()
+                                .flatMap(line -> line.entrySet().stream())
+                                .filter(bar -> sameUnit || bar.getKey().equals(system))
+                                .mapToDouble(Map.Entry::getValue)
+                                .max()
+                                .orElse(1);
+        lines.forEach((name, rates) -> chart.add(name, rates, highest));
+        return chart.svg();
+    }
+
+    private void add(String name, Map<String, Double> rates, ToDoubleFunction<String> highest) {
         int middle = bottom + systems.size() * BAR_PX / 2 + 4;
         parts.add(text(NAMES_PX - 10, middle, "end", name));
         for (int i = 0; i < systems.size(); i++) {
             double rate = rates.getOrDefault(systems.get(i), Double.NaN);
-            int length = Double.isNaN(rate) ? 0 : (int) Math.round(BARS_PX * rate / highest);
+            int length =
+                    Double.isNaN(rate)
+                            ? 0
+                            : (int)
+                                    Math.round(
+                                            BARS_PX * rate / highest.applyAsDouble(systems.get(i)));
             String figure =
                     Double.isNaN(rate) ? "wrong" : String.format(Locale.ROOT, "%,.0f", rate);
             parts.add(bar(NAMES_PX, bottom, Math.max(1, length), colour(i)));
