@@ -239,7 +239,6 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         incarnation = epochs.first();
         var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
         var census = new ReplicaCensus(log, nodes, clock);
-
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
@@ -271,7 +270,6 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
         var fsck = new Fsck(checked, fsckThread(), garbage);
         var probes = new NodeProbes(executor, clock, nodes, links);
-        var orders = new NodeOrders(context, nodes, census, probes, healer);
         startTicks(base, layouts::tick, removals::tick, census::tick, packing::tick);
         startTicks(base, healer::tick, fsck::tick, probes::tick);
         register(table, leases, submits);
@@ -292,7 +290,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         startTicks(base, missedWrites::record, arrival::tick);
         new QuotaService(context, gate, sessionService, sessions).addTo(routes);
         new PackService(gate, sessionService, packing).addTo(routes);
-        orders.addTo(routes);
+        new NodeOrders(context, nodes, census, probes, healer).addTo(routes);
         cluster.addTo(routes);
         fsck.addTo(routes);
         certificates.addTo(routes);
