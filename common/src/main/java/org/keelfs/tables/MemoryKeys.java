@@ -7,7 +7,7 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Keys and values in memory. Confined to its owner's thread. */
-final class MemoryKeys implements KeySpace {
+public final class MemoryKeys implements KeySpace {
     private final Map<Family, TreeMap<byte[], byte[]>> families = new EnumMap<>(Family.class);
 
     /** The rows of a family, in the order of their keys. */

@@ -1,5 +1,6 @@
 package org.keelfs.client.block;
 
+import org.keelfs.register.UncoveredSectors;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import org.keelfs.base.Errno;
@@ -32,14 +33,13 @@ final class PlainRun implements SharedIo.RunTarget {
     /** Sectors of the run that the answer has filled, from 0. */
     private final BitSet received = new BitSet();
 
-    /** Sectors of the chunk that a value has named, holes included. */
-    private final BitSet named = new BitSet();
+    private final UncoveredSectors uncovered;
 
     PlainRun(SectorCipher cipher, ChunkKeys keys, SectorRun run, ByteBuffer bytes) {
         this.cipher = cipher;
         this.keys = keys;
         this.run = run;
-        this.bytes = bytes;
+        this.bytes = bytes; this.uncovered = new UncoveredSectors(run);
     }
 
     /** Fills and returns {@code stored}. */
@@ -87,7 +87,7 @@ final class PlainRun implements SharedIo.RunTarget {
         if (!isAuthentic(chunk, value)) {
             throw new FsException(Errno.EIO, chunk.id() + " " + value.run() + " has a wrong tag");
         }
-        named.set(value.run().first(), value.run().end());
+        uncovered.cover(value);
         received.set(
                 value.run().first() - run.first(),
                 value.run().end() - run.first(),
@@ -96,13 +96,10 @@ final class PlainRun implements SharedIo.RunTarget {
 
     /** Fills the sectors that no value has named from the pack below them. */
     void readRest(PackReader packs, ChunkPosition at, long pack) {
-        var wanted = new BitSet();
-        wanted.set(run.first(), run.end());
-        wanted.andNot(named);
+        
         packs.read(
                 at,
-                pack,
-                wanted,
+                pack, uncovered.sectors(),
                 (sector, plain, from) -> {
                     bytes.put((sector - run.first()) * SECTOR, plain, from, SECTOR);
                     received.set(sector - run.first());

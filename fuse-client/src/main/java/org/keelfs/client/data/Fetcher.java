@@ -1,5 +1,6 @@
 package org.keelfs.client.data;
 
+import org.keelfs.register.UncoveredSectors;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -359,10 +360,7 @@ final class Fetcher {
                 spare = cache.take(sectorsWithData(values), deadlineNs);
                 decryptInto(op, chunk, values, frames, spare);
                 if (chunk.pack() != 0) {
-                    unnamed.set(op.where.run().first(), op.where.run().end());
-                    values.values()
-                            .forEach(
-                                    value -> unnamed.clear(value.run().first(), value.run().end()));
+                    var uncovered = new UncoveredSectors(op.where.run()); values.values().forEach(uncovered::cover); unnamed.or(uncovered.sectors());
                 }
                 if (!bad.isEmpty()) {
                     io.repairSectors(chunk, values, bad);

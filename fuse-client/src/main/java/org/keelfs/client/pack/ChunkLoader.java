@@ -1,5 +1,6 @@
 package org.keelfs.client.pack;
 
+import org.keelfs.register.UncoveredSectors;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -61,11 +62,10 @@ final class ChunkLoader {
     void load(List<StampRun> stamps) {
         image.clear();
         var pieces = new TreeMap<Integer, List<StampRun>>();
-        var below = new BitSet();
-        below.set(0, packs.parts().io().config().chunkSectors());
+        var below = new UncoveredSectors(new SectorRun(0, packs.parts().io().config().chunkSectors()));
         for (StampRun stamp : stamps) {
             SectorRun run = stamp.run();
-            below.clear(run.first(), run.end());
+            below.cover(stamp);
             image.data().set(run.first(), run.end(), !stamp.hole());
             for (int piece = run.first() / PIECE_SECTORS;
                     !stamp.hole() && piece * PIECE_SECTORS < run.end();
@@ -84,8 +84,7 @@ final class ChunkLoader {
         if (chunk.pack() != 0) {
             packs.read(
                     chunk.position(),
-                    chunk.pack(),
-                    below,
+                    chunk.pack(), below.sectors(),
                     (sector, plain, from) -> {
                         image.bytes().put(sector * SECTOR, plain, from, SECTOR);
                         image.data().set(sector);

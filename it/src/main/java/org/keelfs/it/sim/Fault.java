@@ -52,8 +52,9 @@ final class Fault {
         if (scheduler.chance(options.healerPercent)) {
             cluster.metadata.healOne();
         }
-        if (scheduler.chance(options.metadataRestartPercent)) {
-            cluster.trace("metadata restarts");
+        if (options.packPercent > 0) { cluster.packs.tick(); }
+if (scheduler.chance(options.metadataRestartPercent)) {
+            
             cluster.metadata.restart();
         }
     }
@@ -80,7 +81,7 @@ final class Fault {
      * A store is lost, or found damaged. At most one of a set at a time: a majority must remain.
      */
     private void lose(String how) {
-        if (cluster.placeIsNeeded() || oldCopy) {
+        if (!mayLoseAStore()) {
             return;
         }
         var node = cluster.node(pick(cluster.living()));
@@ -93,7 +94,7 @@ final class Fault {
      * other members keep a majority of votes.
      */
     private void restoreOldCopy() {
-        if (cluster.placeIsNeeded() || oldCopy || !cluster.metadata.allVote()) {
+        if (!mayLoseAStore() || !cluster.metadata.allVote()) {
             return;
         }
         oldCopy = true;
@@ -103,7 +104,9 @@ final class Fault {
         cluster.restartLater(node);
     }
 
-    private void isolate() {
+    private boolean mayLoseAStore() { return cluster.packs.surviveALoss() && !cluster.placeIsNeeded() && !oldCopy; }
+
+private void isolate() {
         int endpoint =
                 scheduler.chance(60)
                         ? pick(cluster.living()).value()

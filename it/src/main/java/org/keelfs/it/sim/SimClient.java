@@ -30,7 +30,7 @@ final class SimClient {
 
     final int index;
     final SimCluster cluster;
-    private final SimIo io;
+    final SimPackReader packReader; private final SimIo io;
     private final SimOpener opener;
     private final ArrayDeque<SimOperation> pending = new ArrayDeque<>();
     private final List<SimOperation> running = new ArrayList<>();
@@ -62,7 +62,7 @@ final class SimClient {
         this.session = cluster.newSession();
         this.counters = cluster.rules.counters();
         this.left = cluster.options.operationsPerClient;
-        this.io = new SimIo(this);
+        this.packReader = new SimPackReader(this); this.io = new SimIo(this);
         this.opener = new SimOpener(this);
     }
 
@@ -233,7 +233,9 @@ final class SimClient {
         return new RoundRunner<>(cluster, endpoint(), gate(), _ -> membership, round, done);
     }
 
-    void later(long delayNs, Runnable action) {
+    SimFragments fragments() { return new SimFragments(cluster, endpoint(), gate()); }
+
+void later(long delayNs, Runnable action) {
         var gate = gate();
         cluster.scheduler.after(delayNs, endpoint(), () -> gate.accept(action));
     }
@@ -292,7 +294,7 @@ final class SimClient {
                 case WRITE, TRIM, TRUNCATE ->
                         operation.entries.add(
                                 cluster.history.invokeWrite(index, sector, operation.value));
-                case CLONE -> {}
+                case CLONE, PACK -> {}
             }
         }
         cluster.trace("client %d begins %s", index, operation);
@@ -345,7 +347,7 @@ final class SimClient {
     }
 
     private Mode needed(SimOperation operation) {
-        return operation.kind == SimOperation.Kind.READ ? Mode.READ : Mode.WRITE;
+        boolean reads = operation.kind == SimOperation.Kind.READ || operation.kind == SimOperation.Kind.PACK; return reads ? Mode.READ : Mode.WRITE;
     }
 
     /** Whether a waiting operation needs the chunk for writing. */

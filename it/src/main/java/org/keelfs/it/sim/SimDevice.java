@@ -1,5 +1,9 @@
 package org.keelfs.it.sim;
 
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Packs;
+import org.keelfs.register.UncoveredSectors;
+import org.keelfs.register.ValueRun;
 import java.util.Collections;
 import java.util.List;
 import org.keelfs.base.InvariantViolation;
@@ -32,14 +36,20 @@ record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
     List<Long> frozenValues(int index) {
         var id = tables.chunkAt(file, index);
         ChunkRow row = id == null ? null : tables.chunk(id);
-        if (row == null) {
-            return Collections.nCopies(cluster.options.sectors, 0L);
-        }
+        List<ValueRun> found = row == null ? List.of() : frozenValues(row);
+ List<Long> values = SimPayload.valuesOf(cluster.whole(), found);
+ var uncovered = new UncoveredSectors(cluster.whole());
+ found.forEach(uncovered::cover);
+ PackRow pack = tables.packs().pack(Packs.at(tables, file, index));
+ return pack == null ? values : SimStripe.of(pack).fill(cluster.whole(), values, uncovered.sectors());
+ }
+
+ private List<ValueRun> frozenValues(ChunkRow row) {
         for (NodeId member : row.replicas().nodes()) {
             var node = cluster.node(member);
             var state = node.state(row.id());
             if (state != null && state.sealed() >= row.frozenEpoch()) {
-                return SimPayload.valuesOf(cluster.whole(), node.values(row.id()));
+                return node.values(row.id());
             }
         }
         throw new InvariantViolation("no replica has the frozen " + row);

@@ -1,5 +1,7 @@
 package org.keelfs.it.sim;
 
+import org.jspecify.annotations.Nullable;
+import org.keelfs.register.ValueRun;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -55,8 +57,7 @@ final class SimIo {
         }
         switch (operation.kind) {
             case READ -> {
-                if (absent || session == null) {
-                    zeros(operation);
+                if (absent && client.opener().pack() != 0) { readPack(operation, null, client.opener().pack(), List.of()); } else if (absent || session == null) { zeros(operation);
                 } else {
                     read(operation, session);
                 }
@@ -69,7 +70,7 @@ final class SimIo {
                 }
             }
             case TRUNCATE -> truncate(operation);
-            case CLONE -> cloneChunk(operation);
+            case CLONE -> cloneChunk(operation); case PACK -> client.opener().startPacker(() -> client.end(operation));
         }
     }
 
@@ -104,18 +105,16 @@ final class SimIo {
                 }
             }
             case ReadPlan.Ask(var parts) ->
-                    readPart(read, session, new ArrayDeque<>(parts), new ArrayList<>());
+                    readPart(read, session, client.opener().pack(), new ArrayDeque<>(parts), new ArrayList<>());
         }
     }
 
     private void readPart(
             SimOperation read,
-            ChunkSession session,
-            ArrayDeque<ReadPlan.RunPart> parts,
-            List<Long> values) {
+            ChunkSession session, long pack, ArrayDeque<ReadPlan.RunPart> parts, List<ValueRun> values) {
         var part = parts.poll();
         if (part == null) {
-            client.answer(read, values);
+            readPack(read, session, pack, values);
             return;
         }
         var sources = new ArrayList<>(part.sources());
@@ -127,10 +126,8 @@ final class SimIo {
                         round,
                         session,
                         outcome -> {
-                            switch (outcome) {
-                                case ReadOutcome.Answered(var found, _, _) -> {
-                                    values.addAll(SimPayload.valuesOf(part.run(), found));
-                                    readPart(read, session, parts, values);
+                            switch (cluster.rules.overPack(outcome, pack)) { case ReadOutcome.Answered(var found, _, _) -> {
+                                    values.addAll(found); readPart(read, session, pack, parts, values);
                                 }
                                 case ReadOutcome.InDoubt(_) -> settle(read, session);
                                 case StaleEpoch(_) -> over(read, session);
@@ -173,7 +170,16 @@ final class SimIo {
         entry.runner.settle();
     }
 
-    // ---- writes ----
+    /** Answers a read. The pack has the sectors that the replicas have not named. */
+private void readPack(SimOperation read, @Nullable ChunkSession session, long pack, List<ValueRun> found) {
+ client.packReader.read(new SimPackReader.Rest(0, pack, read.run, found), values -> client.answer(read, values), repacked -> {
+   if (repacked && session != null) { over(read, session); return; }
+   if (repacked && client.opener().isAbsent()) { client.opener().forget(); }
+   client.again(read);
+ });
+}
+
+// ---- writes ----
 
     private void sent(SimOperation write, ChunkSession session) {
         write.sentUnder = client.grant();

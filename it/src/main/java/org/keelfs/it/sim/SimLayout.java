@@ -12,19 +12,20 @@ import org.keelfs.register.WholeChunk;
  * The metadata server's answer to a client about the chunk.
  *
  * @param refusal null where there is an answer
- * @param chunk null where there is none: zeros
+ * @param chunk null where there are no replicas
  * @param hint for its sealer
  * @param before for a writer that goes on in the epoch of the last one
  * @param origin of a copy that is not recorded OPEN
+ * @param pack that has the chunk or lies below it, or 0
  */
 record SimLayout(
         @Nullable Errno refusal,
         @Nullable ChunkRow chunk,
         @Nullable Hint hint,
         @Nullable WholeChunk before,
-        Membership.@Nullable CopySource origin) {
+        Membership.@Nullable CopySource origin, long pack) {
     static SimLayout refused(Errno errno) {
-        return new SimLayout(errno, null, null, null, null);
+        return new SimLayout(errno, null, null, null, null, 0);
     }
 
     /**

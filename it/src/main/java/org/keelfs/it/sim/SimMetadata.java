@@ -61,7 +61,7 @@ import org.keelfs.tables.StoredTables;
 final class SimMetadata implements SimLeases.Port {
     static final int ENDPOINT = 0;
 
-    private static final int VOLUME = 1;
+    static final int VOLUME = 1;
     private static final int CHUNK_BYTES = 1 << 20;
     private static final long HEARTBEAT_NS = 100_000;
 
@@ -72,9 +72,10 @@ final class SimMetadata implements SimLeases.Port {
     private static final SessionId HEALER = new SessionId(Long.MAX_VALUE);
 
     private final SimCluster cluster;
-    private final Tables tables = StoredTables.inMemory();
+    final SimKeys keys = new SimKeys();
+    final Tables tables = new StoredTables(keys);
     private final InodeId file;
-    private final InodeId clone;
+    final InodeId clone;
     private final SimLeases leases;
     private LayoutTable<Asked> layouts;
     private final List<Asked> asked = new ArrayList<>();
@@ -216,7 +217,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** Goes on when the log has synced what was recorded. */
-    private void whenSynced(Runnable then) {
+    void whenSynced(Runnable then) {
         cluster.scheduler.after(cluster.scheduler.between(0, LOG_MAX_NS), ENDPOINT, then);
     }
 
@@ -302,7 +303,8 @@ final class SimMetadata implements SimLeases.Port {
     private SimLayout describe(ChunkAnswer answer) {
         var row = answer.chunk();
         var origin = row == null ? null : originOf(row);
-        return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin);
+        long pack = row != null ? row.pack() : answer.packed() == null ? 0 : answer.packed().pack();
+ return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin, pack);
     }
 
     /** The origin of a copy that is not recorded OPEN. */
@@ -333,7 +335,7 @@ final class SimMetadata implements SimLeases.Port {
      * Seals under way are forgotten, and unanswered requests are repeated. All sessions reclaim
      * their leases at once.
      */
-    void restart() {
+    void restart() { cluster.trace("metadata restarts"); cluster.packs.restart();
         epochs = new Epochs(() -> Epochs.reserve(tables));
         fences = cluster.rules.fences(epochs);
         layouts = layoutTable();
@@ -420,7 +422,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** Orders the nodes to delete chunks without references, after a fence where needed. */
-    private void collect() {
+    void collect() {
         for (GarbageRow garbage : tables.garbageAfter(0, Integer.MAX_VALUE)) {
             var id = garbage.chunk();
             if (fences.mayDrop(garbage)) {
@@ -445,7 +447,7 @@ final class SimMetadata implements SimLeases.Port {
     }
 
     /** Orders a node to drop a chunk. Repeats the order each heartbeat until the node gets it. */
-    private void order(NodeId node, ChunkId gone, long epoch, boolean tombstone) {
+    void order(NodeId node, ChunkId gone, long epoch, boolean tombstone) {
         cluster.scheduler.after(
                 cluster.scheduler.between(0, HEARTBEAT_NS),
                 ENDPOINT,

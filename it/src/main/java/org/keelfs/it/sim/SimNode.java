@@ -53,7 +53,12 @@ final class SimNode {
         return table.state(chunk);
     }
 
-    List<ValueRun> values(ChunkId chunk) {
+    List<ChunkId> chunks() { return table.chunks(); }
+
+/** Whether an older copy has taken the place of the store. */
+boolean wentBack() { return !nonVoting.equals(NonVoting.NONE); }
+
+List<ValueRun> values(ChunkId chunk) {
         return table.values(chunk, cluster.whole());
     }
 

@@ -47,7 +47,15 @@ final class SimOpener {
         return chunk;
     }
 
-    boolean isAbsent() {
+    /** The pack that has the chunk or lies below it, or 0. */
+long pack() { return layout == null ? 0 : layout.pack(); }
+
+/** Freezes the chunk and starts a packer, unless the chunk has no replicas. */
+void startPacker(Runnable then) {
+ freeze(0, () -> { if (layout != null && chunk != null) { new SimPacker(client, layout, chunk).start(); } forget(); then.run(); });
+}
+
+boolean isAbsent() {
         return absent;
     }
 
@@ -105,7 +113,7 @@ final class SimOpener {
 
     /** Opens the chunk in a fresh epoch. */
     void openAnew() {
-        ask(true, client.wantsToStore() ? Use.CHANGE : Use.READ);
+        ask(true, cloning != null ? Use.FREEZE : client.wantsToStore() ? Use.CHANGE : Use.READ);
     }
 
     /** Seals a chunk in an epoch without a writer, so that it can be cloned. */

@@ -16,11 +16,13 @@ final class SimOperation {
         TRIM,
         TRUNCATE,
         /** Another file gets the chunk too; nothing changes in this one. */
-        CLONE;
+        CLONE,
+/** Starts a packer; nothing changes in the file. */
+PACK;
 
-        /** Whether its client does nothing else meanwhile. */
+/** Whether its client does nothing else meanwhile. */
         boolean isExclusive() {
-            return this == TRUNCATE || this == CLONE;
+            return this == TRUNCATE || this == CLONE || this == PACK;
         }
 
         /** Whether it stores something in the chunk that is there. */
@@ -48,6 +50,9 @@ final class SimOperation {
 
     /** The value that a host has sent for this write. */
     @Nullable ValueRun sent;
+
+/** Of the chunk that got this value. Only a chunk over a new pack has another one. */
+long keyId;
 
     /** A host's trim has met a chunk. A trim creates none. */
     boolean metChunk;

@@ -21,6 +21,7 @@ public final class SimOptions {
 
     public int trimPercent;
     public int truncatePercent;
+ public int packPercent;
 
     /** The file is a device that its hosts write at once (R8). */
     public boolean shared;
@@ -60,6 +61,12 @@ public final class SimOptions {
     public int copyPercent;
 
     public int metadataRestartPercent;
+
+/** Chance that the metadata server loses its power just after the commit of a pack. */
+public int powerCutPercent;
+
+/** A fragment moves to another node. Lost fragments are always rebuilt. */
+public int rebuildPercent;
 
     /** A healer that is not the holder catches a replica up (R7). */
     public int healerPercent;
@@ -144,10 +151,18 @@ public final class SimOptions {
      * old chunk. Only their lease's time does, which a mount checks before each use of the lease.
      */
     boolean chunksEnd() {
-        return truncatePercent > 0 || copyPercent > 0;
+        return truncatePercent > 0 || copyPercent > 0 || packPercent > 0;
     }
 
-    private static int sometimes(SplittableRandom random, int most) {
+    /** Adds packers to these options. Runs get longer, so that chunks are packed several times. */
+public void addPackers() {
+ packPercent = 25; writePercent = Math.min(writePercent, 30); trimPercent = 10; truncatePercent = Math.min(truncatePercent, 4);
+ sectors = Math.max(sectors, 2); spareNodes = Math.max(spareNodes, 1); operationsPerClient = 20; faultSteps = 40; rebuildPercent = 15; powerCutPercent = 15;
+ // A shared device is packed only through a snapshot.
+ copyPercent = shared ? 35 : copyPercent;
+}
+
+private static int sometimes(SplittableRandom random, int most) {
         return random.nextInt(2) == 0 ? 0 : 1 + random.nextInt(most);
     }
 

@@ -1,5 +1,11 @@
 package org.keelfs.it.sim;
 
+import java.util.Arrays;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.layout.PackDrafts;
+import org.keelfs.layout.PackRules;
+import org.keelfs.register.UncoveredSectors;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.layout.ChunkChange;
@@ -148,4 +154,28 @@ public class SimRules {
     public SealRound setChange(ChunkGrant grant, ReplicaSet from, RoundTimes times) {
         return new SealRound(new SealPlan(grant, from, null, times));
     }
+
+// ---- packs ----
+
+public PackRules packRules() { return new PackRules(); }
+
+public PackDrafts drafts() { return new PackDrafts(); }
+
+public UncoveredSectors uncovered(SectorRun run) { return new UncoveredSectors(run); }
+
+/** The outcome of a read from replicas, as its client takes it.
+ *
+ * @param pack below the replicas, or 0 */
+public ReadOutcome overPack(ReadOutcome outcome, long pack) { return outcome; }
+
+/** How many fragments must be acknowledged before a commit. */
+public int fragmentsForCommit(ErasureCode code) { return code.fragments(); }
+
+/** Whether the replicas of a packed chunk stay until its commit is synced. */
+public boolean syncsBeforeDrops() { return true; }
+
+/** Whether a host repeats a write of unknown outcome after the chunk was packed. */
+public boolean repeatsOverPack() { return false; }
+
+public boolean isSameFragment(Fragment old, Fragment built) { return Arrays.equals(old.sha256(), built.sha256()); }
 }

@@ -1,5 +1,7 @@
 package org.keelfs.it.sim;
 
+import java.util.Objects;
+import org.keelfs.register.ValueRun;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -156,14 +158,9 @@ final class SimSharedChunk {
     // ---- operations ----
 
     private void run(SimOperation operation, Held held) {
-        operation.metChunk |= operation.kind == SimOperation.Kind.TRIM && held.session != null;
-        if (held.session == null && operation.kind == SimOperation.Kind.TRIM) {
+        boolean exists = held.session != null || held.layout.pack() != 0; operation.metChunk |= operation.kind == SimOperation.Kind.TRIM && exists; if (!exists && operation.kind == SimOperation.Kind.TRIM) {
             client.done(operation);
-        } else if (held.session == null) {
-            client.answer(operation, Collections.nCopies(operation.run.count(), 0L));
-        } else if (!operation.kind.stores()) {
-            read(operation, held, held.session);
-        } else if (held.isWritable()) {
+        } else if (!operation.kind.stores() && held.session == null) { readPack(operation, held, List.of()); } else if (!operation.kind.stores() && held.session != null) { read(operation, held, held.session); } else if (held.session != null && held.isWritable()) {
             write(operation, held, held.session);
         } else {
             begin(operation); // The trim needs a copy of the frozen chunk.
@@ -178,14 +175,24 @@ final class SimSharedChunk {
                 cluster.rules.sharedRead(session, read.run, order, cluster.times()),
                 outcome -> {
                     if (outcome instanceof ReadOutcome.Answered(var found, _, _)) {
-                        client.answer(read, SimPayload.valuesOf(read.run, found));
+                        readPack(read, held, found);
                     } else {
                         again(read, held, session, outcome instanceof StaleEpoch);
                     }
                 });
     }
 
-    private void write(SimOperation write, Held held, ChunkSession session) {
+    private void readPack(SimOperation read, Held held, List<ValueRun> found) {
+ client.packReader.read(new SimPackReader.Rest(index, held.layout.pack(), read.run, found), values -> client.answer(read, values), _ -> begin(read));
+}
+
+private void write(SimOperation write, Held held, ChunkSession session) {
+ long keyId = Objects.requireNonNull(held.layout.chunk()).keyId();
+ if (write.sent != null && write.keyId != keyId && !cluster.rules.repeatsOverPack()) {
+   client.end(write); // EIO: a pack has no timestamps, and may hold a later value.
+   return;
+ }
+ write.keyId = keyId;
         write.entries.forEach(entry -> cluster.history.sent(entry, session.grant().epoch()));
         var round =
                 write.sent == null

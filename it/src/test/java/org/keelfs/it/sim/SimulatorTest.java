@@ -51,7 +51,7 @@ class SimulatorTest {
     }
 
     @ParameterizedTest
-    @EnumSource(value = Mutant.class, mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @EnumSource(value = Mutant.class, mode = EnumSource.Mode.EXCLUDE, names = {"NONE", "NONE_WITH_PACKS"})
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,
