@@ -1,5 +1,7 @@
 package org.keelfs.it.sim;
 
+import org.keelfs.layout.FragmentSwap;
+import org.keelfs.layout.FragmentSwaps;
 import java.util.ArrayList;
 import java.util.Arrays;
 import org.keelfs.register.ChunkGrant;
@@ -40,20 +42,20 @@ final class SimPacks {
     private final Tables tables;
     private final PackRules rules;
     private final List<Fragment> drafted = new ArrayList<>();
-    private final Set<ChunkId> rebuilding = new TreeSet<>();
+    private FragmentSwaps swaps;
     private PackDrafts drafts;
     private int incarnation;
 
     SimPacks(SimCluster cluster) {
         this.cluster = cluster; this.metadata = cluster.metadata; this.tables = metadata.tables;
-        this.rules = cluster.rules.packRules(); this.drafts = cluster.rules.drafts();
+        this.rules = cluster.rules.packRules(); this.drafts = cluster.rules.drafts(); this.swaps = cluster.rules.swaps();
     }
 
     /** The server has lost its power. */
     void restart() {
         if (metadata.keys.cutPower()) { cluster.packCounts.count(PackCase.COMMIT_LOST); }
         drafts = cluster.rules.drafts();
-        rebuilding.clear();
+        swaps = cluster.rules.swaps();
         incarnation++;
     }
 
@@ -143,7 +145,7 @@ final class SimPacks {
     private void onReport(SimNode node) {
         for (ChunkId id : node.chunks()) {
             boolean named = tables.chunk(id) != null || tables.garbage(id) != null || tables.packs().packOf(id) != null;
-            if (!named && !drafts.isPending(id) && !rebuilding.contains(id) && cluster.scheduler.chance(50)) {
+            if (!named && !drafts.isPending(id) && !swaps.isPending(id) && cluster.scheduler.chance(50)) {
                 metadata.keys.sync();
                 cluster.packCounts.count(PackCase.ORPHAN_DROPPED);
                 metadata.order(node.id, id, metadata.newEpoch(), false);
@@ -159,38 +161,23 @@ final class SimPacks {
         pack.fragments().forEach(each -> free.remove(each.node()));
         if (free.isEmpty()) { return; }
         var fresh = new Fragment(newId(), free.get(cluster.scheduler.below(free.size())), metadata.newEpoch(), new byte[0]);
-        rebuilding.add(fresh.id());
+        var swap = new FragmentSwap(pack.id(), index, pack.fragments().get(index).id(), fresh); swaps.begin(swap);
         var io = new SimFragments(cluster, fresh.node().value(), Runnable::run);
         io.read(pack.fragments(), sources -> {
             SimStripe stripe = SimStripe.decode(sources);
-            if (stripe == null) { giveUp(fresh); return; }
+            if (stripe == null) { end(swap); return; }
             long value = stripe.fragment(index) ^ (cluster.scheduler.chance(20) ? 1 : 0);
-            var built = new Fragment(fresh.id(), fresh.node(), fresh.epoch(), SimStripe.hash(value));
-            io.write(List.of(built), _ -> value, stored -> cluster.scheduler.after(cluster.scheduler.between(0, REBUILD_MAX_NS), SimMetadata.ENDPOINT, () -> {
-                if (stored == 1 && !cluster.gone(built.node()) && rebuilding.contains(built.id())) { swap(pack, index, built); }
-                giveUp(built);
-            }));
-        });
-    }
+            io.write(List.of(fresh), _ -> value, stored -> cluster.scheduler.after(cluster.scheduler.between(0, REBUILD_MAX_NS), SimMetadata.ENDPOINT, () -> {
+   if (stored == 1 && !cluster.gone(fresh.node()) && swaps.isPending(fresh.id())) {
+     boolean swapped = succeeds(() -> swaps.commit(tables, swap, SimStripe.hash(value)));
+     cluster.packCounts.count(swapped ? PackCase.REBUILT : PackCase.REBUILD_REFUSED);
+   }
+   end(swap);
+ })); }); }
 
-    private void swap(PackRow pack, int index, Fragment built) {
-        PackRow now = tables.packs().pack(pack.id());
-        Fragment old = pack.fragments().get(index);
-        boolean swaps = now != null && now.fragments().get(index).id().equals(old.id()) && now.fragments().stream().noneMatch(f -> f.node().equals(built.node())) && cluster.rules.isSameFragment(old, built);
-        if (now != null && swaps) {
-            var fragments = new ArrayList<>(now.fragments());
-            fragments.set(index, new Fragment(built.id(), built.node(), built.epoch(), old.sha256()));
-            tables.packs().putPack(now.withFragments(fragments));
-            tables.putGarbage(old.garbage());
-        }
-        cluster.packCounts.count(swaps ? PackCase.REBUILT : PackCase.REBUILD_REFUSED);
-    }
+ private void end(FragmentSwap swap) { if (swaps.isPending(swap.fresh().id())) { swaps.end(swap); discard(List.of(swap.fresh())); } }
 
-    private void giveUp(Fragment fresh) {
-        if (rebuilding.remove(fresh.id())) { discard(List.of(fresh)); }
-    }
-
-    // ---- checks ----
+// ---- checks ----
 
     /** Whether each pack and each draft survives the loss of any node. Syncs the log. */
     boolean surviveALoss() {

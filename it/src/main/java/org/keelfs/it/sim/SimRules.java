@@ -1,5 +1,6 @@
 package org.keelfs.it.sim;
 
+import org.keelfs.layout.FragmentSwaps;
 import java.util.Arrays;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.namespace.Fragment;
@@ -177,5 +178,5 @@ public boolean syncsBeforeDrops() { return true; }
 /** Whether a host repeats a write of unknown outcome after the chunk was packed. */
 public boolean repeatsOverPack() { return false; }
 
-public boolean isSameFragment(Fragment old, Fragment built) { return Arrays.equals(old.sha256(), built.sha256()); }
+public FragmentSwaps swaps() { return new FragmentSwaps(); }
 }

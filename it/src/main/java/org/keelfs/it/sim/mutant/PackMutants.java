@@ -1,5 +1,6 @@
 package org.keelfs.it.sim.mutant;
 
+import org.keelfs.layout.FragmentSwaps;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.model.ChunkId;
 import org.keelfs.namespace.ChunkRow;
@@ -68,7 +69,7 @@ final class PackMutants {
 
     /** A rebuilt fragment replaces the old one, whatever its hash is. */
     static final class SwapsWithoutHash extends SimRules {
-        @Override public boolean isSameFragment(Fragment old, Fragment built) { return true; }
+        @Override public FragmentSwaps swaps() { return new FragmentSwaps() { @Override protected boolean hasRightHash(Fragment old, byte[] sha256) { return true; } }; }
     }
 
     /** A host sends an old value again, over a pack that has a later one. */
