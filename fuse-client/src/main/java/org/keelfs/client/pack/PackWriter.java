@@ -59,7 +59,7 @@ final class PackWriter {
      * Returns the SHA-256 of each fragment when ALL are durable. EAGAIN: begin with other ids and
      * nodes.
      */
-    List<byte[]> write(ByteBuffer stream) {
+    List<byte[]> write(ByteBuffer stream, Runnable beforeLabels) {
         int count = stripes.code().fragments();
         List<MessageDigest> digests = Stream.generate(Sha256::begin).limit(count).toList();
         try {
@@ -75,7 +75,7 @@ final class PackWriter {
                 }
             }
             List<byte[]> hashes = digests.stream().map(MessageDigest::digest).toList();
-            List<PayloadBuffer> labels = allocate(Stripes.LABEL_SECTORS);
+            beforeLabels.run(); List<PayloadBuffer> labels = allocate(Stripes.LABEL_SECTORS);
             for (int i = 0; i < count; i++) {
                 FragmentLabel.write(pack.row().withHashes(hashes), i, labels.get(i).bytes());
                 send(i, new SectorRun(0, Stripes.LABEL_SECTORS), labels.get(i));

@@ -1,5 +1,6 @@
 package org.keelfs.client.pack;
 
+import java.util.function.Consumer;
 import com.google.protobuf.ByteString;
 import java.security.MessageDigest;
 import java.util.List;
@@ -67,7 +68,9 @@ public final class Packer implements AutoCloseable {
     private final List<ReentrantLock> turns =
             Stream.generate(ReentrantLock::new).limit(256).toList();
 
-    /**
+    private volatile Consumer<PackStep> observer = step -> LOG.debug("The packer is at {}", step);
+
+/**
      * @param workers starts a virtual thread for each task
      */
     public Packer(
@@ -79,7 +82,10 @@ public final class Packer implements AutoCloseable {
         this.calls = calls;
     }
 
-    public int chunkBytes() {
+    /** Tells each step from now on, on the thread that packs. Tests kill processes there. */
+public void observe(Consumer<PackStep> next) { observer = next; }
+
+public int chunkBytes() {
         return parts.io().config().chunkSectors() * SECTOR;
     }
 
@@ -222,7 +228,7 @@ public final class Packer implements AutoCloseable {
     }
 
     private PackResult pack(OpenChunk chunk, PackOptions options, PackImage image) {
-        List<StampRun> stamps = PackParts.await(parts.io().agreedStamps(chunk));
+        observer.accept(PackStep.READ); List<StampRun> stamps = PackParts.await(parts.io().agreedStamps(chunk));
         long sectors =
                 stamps.stream()
                         .filter(stamp -> !stamp.hole())
@@ -302,7 +308,7 @@ public final class Packer implements AutoCloseable {
                             ? PackReader.granted(calls.begin(request.setFresh(true).build()))
                             : grant;
             OpenPack pack = drafted(request, grant);
-            List<byte[]> hashes = new PackWriter(pack, ciphertexts).write(image.bytes());
+            List<byte[]> hashes = new PackWriter(pack, ciphertexts).write(image.bytes(), () -> observer.accept(PackStep.WRITE)); observer.accept(PackStep.READ_BACK);
             readBack(pack, index, lastFragments(options.code()));
             commit(request, grant, hashes);
             return new PackResult(
@@ -368,7 +374,7 @@ public final class Packer implements AutoCloseable {
     }
 
     private void commit(BeginPackRequest.Builder begun, PackGrant grant, List<byte[]> hashes) {
-        CommitPackReply reply =
+        observer.accept(PackStep.COMMIT); CommitPackReply reply =
                 calls.commit(
                         CommitPackRequest.newBuilder()
                                 .setInode(begun.getInode())
@@ -378,7 +384,7 @@ public final class Packer implements AutoCloseable {
                                 .build());
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
-        }
+        } observer.accept(PackStep.DONE);
     }
 
     @Override

@@ -25,7 +25,7 @@ import org.keelfs.register.Round;
 final class SimClient {
     static final int FIRST_ENDPOINT = 1000;
 
-    private static final long THINK_MAX_NS = 30_000;
+    
     private static final long ASK_AGAIN_NS = 8_000;
 
     final int index;
@@ -277,7 +277,7 @@ void later(long delayNs, Runnable action) {
     // ---- workload ----
 
     private void think() {
-        later(cluster.scheduler.between(0, THINK_MAX_NS), this::nextOperation);
+        later(cluster.scheduler.between(0, cluster.options.thinkNs), this::nextOperation);
     }
 
     private void nextOperation() {

@@ -16,6 +16,9 @@ public final class SimOptions {
     public int threadsPerClient = 1;
     public int missedRunsMax = 4;
 
+/** Longest pause of a thread between its operations. */
+public int thinkNs = 30_000;
+
     /** Shares of operations, in percent; the rest are reads. */
     public int writePercent = 45;
 
@@ -154,11 +157,12 @@ public int rebuildPercent;
         return truncatePercent > 0 || copyPercent > 0 || packPercent > 0;
     }
 
-    /** Adds packers to these options. Runs get longer, so that chunks are packed several times. */
+    /** Adds packers to these options. Runs get longer and calmer, so that packers reach their commits. */
 public void addPackers() {
  packPercent = 25; writePercent = Math.min(writePercent, 30); trimPercent = 10; truncatePercent = Math.min(truncatePercent, 4);
- sectors = Math.max(sectors, 2); spareNodes = Math.max(spareNodes, 1); operationsPerClient = 20; faultSteps = 40; rebuildPercent = 15; powerCutPercent = 15;
- // A shared device is packed only through a snapshot.
+ sectors = Math.max(sectors, 2); spareNodes = Math.max(spareNodes, 1); threadsPerClient = Math.min(threadsPerClient, clients > 2 ? 1 : 2); operationsPerClient = 16; thinkNs = 200_000; faultSteps = 45; rebuildPercent = 15; powerCutPercent = 15;
+ crashPercent /= 3; isolatePercent /= 3; freezePercent /= 3; clientCrashPercent /= 3; setChangePercent /= 3; metadataRestartPercent /= 3;
+// A shared device is packed only through a snapshot.
  copyPercent = shared ? 35 : copyPercent;
 }
 

@@ -145,7 +145,7 @@ final class SimPacks {
     private void onReport(SimNode node) {
         for (ChunkId id : node.chunks()) {
             boolean named = tables.chunk(id) != null || tables.garbage(id) != null || tables.packs().packOf(id) != null;
-            if (!named && !drafts.isPending(id) && !swaps.isPending(id) && cluster.scheduler.chance(50)) {
+            if (!named && !drafts.isPending(id) && !swaps.isPending(id) && cluster.scheduler.chance(20)) {
                 metadata.keys.sync();
                 cluster.packCounts.count(PackCase.ORPHAN_DROPPED);
                 metadata.order(node.id, id, metadata.newEpoch(), false);

@@ -1,5 +1,7 @@
 package org.keelfs.it.sim;
 
+import org.junit.jupiter.api.Tag;
+import org.keelfs.it.cluster.Tags;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,6 +15,9 @@ import org.keelfs.it.sim.mutant.Mutant;
 class SimulatorTest {
     /** Seconds on one core. */
     private static final int SEEDS = 4_000;
+
+/** A run with packers is four times as long. */
+private static final int PACK_SEEDS = 300;
 
     /** Seeds of each variant's scenario on which the right rules must hold. */
     private static final int CONTROL_SEEDS = 60;
@@ -31,7 +36,21 @@ class SimulatorTest {
         assertTrue(answered > 10L * SEEDS, "operations are answered: " + answered);
     }
 
-    @Test
+    private static void playWithPackers(int seeds) {
+  var counts = new SimPackCounts();
+  for (long seed = 1; seed <= seeds; seed++) {
+    var result = Mutant.NONE_WITH_PACKS.run(seed, false);
+    assertNull(result.violation(), "seed " + seed + ": " + Mutant.NONE_WITH_PACKS.options(seed));
+    counts.add(result.packCounts());
+  }
+  for (SimPackCounts.PackCase each : SimPackCounts.PackCase.values()) { assertTrue(counts.of(each) > 0, each + " is missing in " + counts); }
+}
+
+@Test void packingChangesNoByteAndLosesNoFragment() { playWithPackers(PACK_SEEDS); }
+
+@Test @Tag(Tags.VARIANTS) void packingChangesNoByteOverManySeeds() { playWithPackers(10 * PACK_SEEDS); }
+
+@Test
     void aSeedRunTwiceGivesTheSameEvents() {
         for (long seed = 1; seed <= 50; seed++) {
             assertEquals(
