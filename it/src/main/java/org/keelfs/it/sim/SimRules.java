@@ -175,8 +175,5 @@ public int fragmentsForCommit(ErasureCode code) { return code.fragments(); }
 /** Whether the replicas of a packed chunk stay until its commit is synced. */
 public boolean syncsBeforeDrops() { return true; }
 
-/** Whether a host repeats a write of unknown outcome after the chunk was packed. */
-public boolean repeatsOverPack() { return false; }
-
 public FragmentSwaps swaps() { return new FragmentSwaps(); }
 }

@@ -188,7 +188,7 @@ final class SimSharedChunk {
 
 private void write(SimOperation write, Held held, ChunkSession session) {
  long keyId = Objects.requireNonNull(held.layout.chunk()).keyId();
- if (write.sent != null && write.keyId != keyId && !cluster.rules.repeatsOverPack()) {
+ if (write.sent != null && write.keyId != keyId ) {
    client.end(write); // EIO: a pack has no timestamps, and may hold a later value.
    return;
  }

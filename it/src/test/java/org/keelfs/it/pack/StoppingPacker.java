@@ -14,7 +14,7 @@ final class StoppingPacker {
         Path state = Path.of(arguments[1]);
         try (var host = new PackHost(Path.of(arguments[0]), state)) {
             host.packer().observe(step -> { if (step == PackStep.valueOf(arguments[3])) { stop(state); } });
-            var _ = host.pack(arguments[2], PackFaultsTest.OPTIONS);
+            var _ = host.pack(arguments[2], 0, PackFaultsTest.OPTIONS);
         }
     }
 

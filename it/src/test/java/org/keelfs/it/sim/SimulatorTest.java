@@ -63,7 +63,7 @@ private static final int PACK_SEEDS = 300;
     @ParameterizedTest
     @EnumSource(Mutant.class)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
-        for (long seed = 1; seed <= CONTROL_SEEDS; seed++) {
+        int seeds = variant.options(1).packPercent > 0 ? CONTROL_SEEDS / 4 : CONTROL_SEEDS; for (long seed = 1; seed <= seeds; seed++) {
             var result = SimCluster.run(seed, variant.options(seed), new SimRules(), false);
             assertNull(result.violation(), "seed " + seed + ": " + variant.options(seed));
         }

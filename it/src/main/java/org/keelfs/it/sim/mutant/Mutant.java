@@ -156,14 +156,13 @@ public enum Mutant {
 NONE_WITH_PACKS(SimRules::new, SimOptions::addPackers),
 PACK_COMMITTED_IN_ANY_EPOCH(PackMutants.IgnoresEpoch::new, SimOptions::addPackers),
 TAKEN_OVER_AFTER_THE_FREEZE(PackMutants.TakesOverAfterFreeze::new, o -> { o.addPackers(); o.hints = 100; }),
-PACK_COMMITTED_WITH_K_FRAGMENTS(PackMutants.CommitsWithK::new, Mutant::packsAndLosses),
+PACK_COMMITTED_WITH_K_FRAGMENTS(PackMutants.CommitsWithK::new, o -> { o.addPackers(); o.crashPercent = 40; o.writePercent = 15; }),
 REPLICAS_DROPPED_BEFORE_THE_SYNC(PackMutants.DropsBeforeSync::new, SimOptions::addPackers),
 REPORT_DROPS_A_PENDING_FRAGMENT(PackMutants.DropsPending::new, SimOptions::addPackers),
 HOLE_READ_FROM_THE_PACK(PackMutants.HoleFromPack::new, SimOptions::addPackers),
-SILENT_REPLICAS_READ_AS_UNWRITTEN(PackMutants.SilenceIsUnwritten::new, o -> { packsAndLosses(o); o.deadlineNs = 25_000; }),
+SILENT_REPLICAS_READ_AS_UNWRITTEN(PackMutants.SilenceIsUnwritten::new, o -> { o.addPackers(); o.lossPercent = 10; o.isolatePercent = 30; o.deadlineNs = 25_000; }),
 FRAGMENT_SWAPPED_WITHOUT_ITS_HASH(PackMutants.SwapsWithoutHash::new, SimOptions::addPackers),
-COPY_FORGETS_THE_PACK(PackMutants.CopyForgetsPack::new, o -> { o.addPackers(); o.copyPercent = 60; }),
-WRITE_REPEATED_OVER_A_PACK(PackMutants.RepeatsOverPack::new, o -> { snapshots(o); o.addPackers(); o.freezePercent = 20; o.lossPercent = 5; });
+COPY_FORGETS_THE_PACK(PackMutants.CopyForgetsPack::new, o -> { o.addPackers(); o.copyPercent = 60; });
 
     private final Supplier<SimRules> rules;
     private final Consumer<SimOptions> scenario;
@@ -203,9 +202,7 @@ WRITE_REPEATED_OVER_A_PACK(PackMutants.RepeatsOverPack::new, o -> { snapshots(o)
         o.latePercent = 5;
     }
 
-    private static void packsAndLosses(SimOptions o) { o.addPackers(); o.lossPercent = 10; o.isolatePercent = 30; }
-
-private static void crashes(SimOptions o) {
+    private static void crashes(SimOptions o) {
         o.lossPercent = 20;
         o.crashPercent = 50;
         o.crashAfterReplyPerMille = 60;

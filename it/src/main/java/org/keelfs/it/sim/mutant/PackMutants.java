@@ -72,11 +72,6 @@ final class PackMutants {
         @Override public FragmentSwaps swaps() { return new FragmentSwaps() { @Override protected boolean hasRightHash(Fragment old, byte[] sha256) { return true; } }; }
     }
 
-    /** A host sends an old value again, over a pack that has a later one. */
-    static final class RepeatsOverPack extends SimRules {
-        @Override public boolean repeatsOverPack() { return true; }
-    }
-
     /** The copy of a frozen chunk has its replicas, but not the pack below them. */
     static final class CopyForgetsPack extends SimRules {
         @Override public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
