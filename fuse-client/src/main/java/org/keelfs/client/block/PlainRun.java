@@ -1,6 +1,5 @@
 package org.keelfs.client.block;
 
-import org.keelfs.register.UncoveredSectors;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
 import org.keelfs.base.Errno;
@@ -16,6 +15,7 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
+import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
@@ -39,7 +39,8 @@ final class PlainRun implements SharedIo.RunTarget {
         this.cipher = cipher;
         this.keys = keys;
         this.run = run;
-        this.bytes = bytes; this.uncovered = new UncoveredSectors(run);
+        this.bytes = bytes;
+        this.uncovered = new UncoveredSectors(run);
     }
 
     /** Fills and returns {@code stored}. */
@@ -96,10 +97,11 @@ final class PlainRun implements SharedIo.RunTarget {
 
     /** Fills the sectors that no value has named from the pack below them. */
     void readRest(PackReader packs, ChunkPosition at, long pack) {
-        
+
         packs.read(
                 at,
-                pack, uncovered.sectors(),
+                pack,
+                uncovered.sectors(),
                 (sector, plain, from) -> {
                     bytes.put((sector - run.first()) * SECTOR, plain, from, SECTOR);
                     received.set(sector - run.first());

@@ -1,6 +1,5 @@
 package org.keelfs.client.data;
 
-import org.keelfs.register.UncoveredSectors;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -25,6 +24,7 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
+import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -360,7 +360,9 @@ final class Fetcher {
                 spare = cache.take(sectorsWithData(values), deadlineNs);
                 decryptInto(op, chunk, values, frames, spare);
                 if (chunk.pack() != 0) {
-                    var uncovered = new UncoveredSectors(op.where.run()); values.values().forEach(uncovered::cover); unnamed.or(uncovered.sectors());
+                    var uncovered = new UncoveredSectors(op.where.run());
+                    values.values().forEach(uncovered::cover);
+                    unnamed.or(uncovered.sectors());
                 }
                 if (!bad.isEmpty()) {
                     io.repairSectors(chunk, values, bad);

@@ -1,10 +1,8 @@
 package org.keelfs.client.pack;
 
-import org.keelfs.register.UncoveredSectors;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -25,6 +23,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.StampRun;
+import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 
 /**
@@ -62,7 +61,8 @@ final class ChunkLoader {
     void load(List<StampRun> stamps) {
         image.clear();
         var pieces = new TreeMap<Integer, List<StampRun>>();
-        var below = new UncoveredSectors(new SectorRun(0, packs.parts().io().config().chunkSectors()));
+        var below =
+                new UncoveredSectors(new SectorRun(0, packs.parts().io().config().chunkSectors()));
         for (StampRun stamp : stamps) {
             SectorRun run = stamp.run();
             below.cover(stamp);
@@ -84,7 +84,8 @@ final class ChunkLoader {
         if (chunk.pack() != 0) {
             packs.read(
                     chunk.position(),
-                    chunk.pack(), below.sectors(),
+                    chunk.pack(),
+                    below.sectors(),
                     (sector, plain, from) -> {
                         image.bytes().put(sector * SECTOR, plain, from, SECTOR);
                         image.data().set(sector);

@@ -75,7 +75,8 @@ final class PackWriter {
                 }
             }
             List<byte[]> hashes = digests.stream().map(MessageDigest::digest).toList();
-            beforeLabels.run(); List<PayloadBuffer> labels = allocate(Stripes.LABEL_SECTORS);
+            beforeLabels.run();
+            List<PayloadBuffer> labels = allocate(Stripes.LABEL_SECTORS);
             for (int i = 0; i < count; i++) {
                 FragmentLabel.write(pack.row().withHashes(hashes), i, labels.get(i).bytes());
                 send(i, new SectorRun(0, Stripes.LABEL_SECTORS), labels.get(i));

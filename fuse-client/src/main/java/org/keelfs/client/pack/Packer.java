@@ -1,12 +1,12 @@
 package org.keelfs.client.pack;
 
-import java.util.function.Consumer;
 import com.google.protobuf.ByteString;
 import java.security.MessageDigest;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
@@ -70,7 +70,7 @@ public final class Packer implements AutoCloseable {
 
     private volatile Consumer<PackStep> observer = step -> LOG.debug("The packer is at {}", step);
 
-/**
+    /**
      * @param workers starts a virtual thread for each task
      */
     public Packer(
@@ -83,9 +83,11 @@ public final class Packer implements AutoCloseable {
     }
 
     /** Tells each step from now on, on the thread that packs. Tests kill processes there. */
-public void observe(Consumer<PackStep> next) { observer = next; }
+    public void observe(Consumer<PackStep> next) {
+        observer = next;
+    }
 
-public int chunkBytes() {
+    public int chunkBytes() {
         return parts.io().config().chunkSectors() * SECTOR;
     }
 
@@ -228,7 +230,8 @@ public int chunkBytes() {
     }
 
     private PackResult pack(OpenChunk chunk, PackOptions options, PackImage image) {
-        observer.accept(PackStep.READ); List<StampRun> stamps = PackParts.await(parts.io().agreedStamps(chunk));
+        observer.accept(PackStep.READ);
+        List<StampRun> stamps = PackParts.await(parts.io().agreedStamps(chunk));
         long sectors =
                 stamps.stream()
                         .filter(stamp -> !stamp.hole())
@@ -308,7 +311,10 @@ public int chunkBytes() {
                             ? PackReader.granted(calls.begin(request.setFresh(true).build()))
                             : grant;
             OpenPack pack = drafted(request, grant);
-            List<byte[]> hashes = new PackWriter(pack, ciphertexts).write(image.bytes(), () -> observer.accept(PackStep.WRITE)); observer.accept(PackStep.READ_BACK);
+            List<byte[]> hashes =
+                    new PackWriter(pack, ciphertexts)
+                            .write(image.bytes(), () -> observer.accept(PackStep.WRITE));
+            observer.accept(PackStep.READ_BACK);
             readBack(pack, index, lastFragments(options.code()));
             commit(request, grant, hashes);
             return new PackResult(
@@ -374,7 +380,8 @@ public int chunkBytes() {
     }
 
     private void commit(BeginPackRequest.Builder begun, PackGrant grant, List<byte[]> hashes) {
-        observer.accept(PackStep.COMMIT); CommitPackReply reply =
+        observer.accept(PackStep.COMMIT);
+        CommitPackReply reply =
                 calls.commit(
                         CommitPackRequest.newBuilder()
                                 .setInode(begun.getInode())
@@ -384,7 +391,8 @@ public int chunkBytes() {
                                 .build());
         if (reply.getErrno() != 0) {
             throw new FsException(Errno.of(reply.getErrno()), reply.getMessage());
-        } observer.accept(PackStep.DONE);
+        }
+        observer.accept(PackStep.DONE);
     }
 
     @Override

@@ -255,7 +255,10 @@ final class ChaosCluster {
                         this::hasExpectedNodes);
     }
 
-    /** Also waits until all chunks have all replicas, in as many racks as possible, and all packs all fragments. */
+    /**
+     * Also waits until all chunks have all replicas, in as many racks as possible, and all packs
+     * all fragments.
+     */
     void awaitHealed() {
         var _ =
                 await(
@@ -263,7 +266,11 @@ final class ChaosCluster {
                         status ->
                                 hasExpectedNodes(status)
                                         && status.replicated()
-                                        && status.packs().degraded() + status.packs().unreadable() + status.packs().crowded() == 0 && status.sharedHostChunks() == 0
+                                        && status.packs().degraded()
+                                                        + status.packs().unreadable()
+                                                        + status.packs().crowded()
+                                                == 0
+                                        && status.sharedHostChunks() == 0
                                         && status.sharedRackChunks() == 0);
     }
 

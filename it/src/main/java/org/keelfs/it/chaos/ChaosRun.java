@@ -29,7 +29,8 @@ final class ChaosRun {
     private final Chaos options;
     private final Path directory;
     private final FilesWorkload files;
-    private final PackWorkload packer = new PackWorkload(); private final List<ChaosWorkload> workloads;
+    private final PackWorkload packer = new PackWorkload();
+    private final List<ChaosWorkload> workloads;
     private final ChaosWorkers workers = new ChaosWorkers();
     private final Thread main = Thread.currentThread();
     private final Semaphore cleanedUp = new Semaphore(0);
@@ -50,7 +51,8 @@ final class ChaosRun {
                         new FioWorkload(),
                         new GitWorkload(),
                         new SqliteWorkload(),
-                        new LogWorkload(), packer);
+                        new LogWorkload(),
+                        packer);
     }
 
     /** Returns whether nothing was lost and no call failed. */
@@ -170,7 +172,9 @@ final class ChaosRun {
                         files.figures(),
                         workers.longestCall().toMillis() / 1e3));
         for (ChaosWorkload workload : workloads) {
-            if (workload.equals(packer)) { text.append(packer.figures()); } else if (!workload.equals(files)) {
+            if (workload.equals(packer)) {
+                text.append(packer.figures());
+            } else if (!workload.equals(files)) {
                 int rounds = workers.rounds(workload).stream().mapToInt(Integer::intValue).sum();
                 text.append("%s has checked itself %d times.\n".formatted(workload.name(), rounds));
             }

@@ -1,12 +1,12 @@
 package org.keelfs.it.chaos;
 
-import java.util.ArrayList;
-import java.util.TreeMap;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.TreeMap;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
@@ -81,17 +81,25 @@ final class ChaosWorker {
         return result.named(String.join(" ", command));
     }
 
-    /** Runs {@code keelfs} on this cluster. A killed command leaves its temporary files in the run's directory. */
-Shell.Result keelfs(List<String> arguments) {
- var command = new ArrayList<>(List.of(System.getProperty("keelfs.root") + "/scripts/keelfs"));
- command.addAll(arguments);
- command.addAll(List.of("--dir", cluster.directory().toString()));
- var environment = new TreeMap<>(cluster.environment());
- environment.merge("KEELFS_JVM_FLAGS", " -Djava.io.tmpdir=" + cluster.directory().getParent(), String::concat);
- return Shell.run(Path.of("/"), environment, command, ChaosCluster.STEP_TIMEOUT).named("keelfs " + String.join(" ", arguments));
-}
+    /**
+     * Runs {@code keelfs} on this cluster. A killed command leaves its temporary files in the run's
+     * directory.
+     */
+    Shell.Result keelfs(List<String> arguments) {
+        var command =
+                new ArrayList<>(List.of(System.getProperty("keelfs.root") + "/scripts/keelfs"));
+        command.addAll(arguments);
+        command.addAll(List.of("--dir", cluster.directory().toString()));
+        var environment = new TreeMap<>(cluster.environment());
+        environment.merge(
+                "KEELFS_JVM_FLAGS",
+                " -Djava.io.tmpdir=" + cluster.directory().getParent(),
+                String::concat);
+        return Shell.run(Path.of("/"), environment, command, ChaosCluster.STEP_TIMEOUT)
+                .named("keelfs " + String.join(" ", arguments));
+    }
 
-/** The time of the slowest command so far. Any thread may ask. */
+    /** The time of the slowest command so far. Any thread may ask. */
     Duration longestCall() {
         return Duration.ofNanos(longestNs);
     }

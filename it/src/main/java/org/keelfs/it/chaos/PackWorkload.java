@@ -1,41 +1,59 @@
 package org.keelfs.it.chaos;
 
-import java.util.concurrent.atomic.AtomicLong;
-import java.time.Duration;
-import org.keelfs.cli.output.ExitCode;
-import java.io.IOException;
-import java.util.List;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import org.keelfs.base.Plural;
+import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.cluster.Shell;
+
 /**
  * Packs the files of the other workloads while they use them. Those workloads check the bytes. A
  * run may fail while nodes or servers do.
  */
 final class PackWorkload implements ChaosWorkload {
     /** The code 2+2 survives the loss of a rack, and leaves a node free for a rebuild. */
-    private static final List<String> RUN = List.of("pack run / --parity 2+2 --lz4 --min-size 64K --json --dedup".split(" "));
+    private static final List<String> RUN =
+            List.of("pack run / --parity 2+2 --lz4 --min-size 64K --json --dedup".split(" "));
 
-    private static final List<Integer> ALLOWED = List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.UNREACHABLE);
+    private static final List<Integer> ALLOWED =
+            List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.UNREACHABLE);
 
     private final AtomicLong packedChunks = new AtomicLong();
 
-    @Override public String name() { return "packer"; }
-
-    /** Each run starts a JVM. */
-    @Override public Duration pause() { return Duration.ofSeconds(8); }
-
-    @Override public void round(ChaosWorker worker, int round) throws IOException {
-        if (worker.mount() != 1) { return; }
-        Shell.Result result = worker.keelfs(RUN);
-        if (!ALLOWED.contains(result.exitCode())) { throw worker.failure(result.toString()); }
-        packedChunks.addAndGet(new ObjectMapper().readTree(result.output()).path("packedChunks").asLong());
+    @Override
+    public String name() {
+        return "packer";
     }
 
-    @Override public void check(ChaosWorker fresh, List<Integer> rounds) {
+    /** Each run starts a JVM. */
+    @Override
+    public Duration pause() {
+        return Duration.ofSeconds(8);
+    }
+
+    @Override
+    public void round(ChaosWorker worker, int round) throws IOException {
+        if (worker.mount() != 1) {
+            return;
+        }
+        Shell.Result result = worker.keelfs(RUN);
+        if (!ALLOWED.contains(result.exitCode())) {
+            throw worker.failure(result.toString());
+        }
+        packedChunks.addAndGet(
+                new ObjectMapper().readTree(result.output()).path("packedChunks").asLong());
+    }
+
+    @Override
+    public void check(ChaosWorker fresh, List<Integer> rounds) {
         // The other workloads read the packs, and fsck has checked their fragments.
     }
 
     /** A line of the summary. */
-    String figures() { return "The packer has packed %s.\n".formatted(Plural.of(packedChunks.get(), "chunk")); }
+    String figures() {
+        return "The packer has packed %s.\n".formatted(Plural.of(packedChunks.get(), "chunk"));
+    }
 }

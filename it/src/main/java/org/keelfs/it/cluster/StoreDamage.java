@@ -48,18 +48,28 @@ public final class StoreDamage {
         return flipped;
     }
 
-    /** Flips one bit so many bytes in front of the last byte of the log that is not zero. The node may run. */
-public static void flipBeforeEnd(Path store, int bytes) {
-  try {
-    Path file = segments(store).getLast();
-    byte[] log = Files.readAllBytes(file);
-    int end = log.length;
-    while (log[end - 1] == 0) { end--; }
-    try (var out = new RandomAccessFile(file.toFile(), "rw")) { out.seek(end - bytes); out.write(log[end - bytes] ^ 0x40); }
-  } catch (IOException e) { throw new UncheckedIOException(e); }
-}
+    /**
+     * Flips one bit so many bytes in front of the last byte of the log that is not zero. The node
+     * may run.
+     */
+    public static void flipBeforeEnd(Path store, int bytes) {
+        try {
+            Path file = segments(store).getLast();
+            byte[] log = Files.readAllBytes(file);
+            int end = log.length;
+            while (log[end - 1] == 0) {
+                end--;
+            }
+            try (var out = new RandomAccessFile(file.toFile(), "rw")) {
+                out.seek(end - bytes);
+                out.write(log[end - bytes] ^ 0x40);
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
-/** From now on each read of the log fails with an I/O error, except near its end. */
+    /** From now on each read of the log fails with an I/O error, except near its end. */
     public static void makeUnreadable(Path store) {
         try {
             List<Path> all = segments(store);

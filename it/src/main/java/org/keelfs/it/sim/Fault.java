@@ -52,9 +52,11 @@ final class Fault {
         if (scheduler.chance(options.healerPercent)) {
             cluster.metadata.healOne();
         }
-        if (options.packPercent > 0) { cluster.packs.tick(); }
-if (scheduler.chance(options.metadataRestartPercent)) {
-            
+        if (options.packPercent > 0) {
+            cluster.packs.tick();
+        }
+        if (scheduler.chance(options.metadataRestartPercent)) {
+
             cluster.metadata.restart();
         }
     }
@@ -104,9 +106,11 @@ if (scheduler.chance(options.metadataRestartPercent)) {
         cluster.restartLater(node);
     }
 
-    private boolean mayLoseAStore() { return cluster.packs.surviveALoss() && !cluster.placeIsNeeded() && !oldCopy; }
+    private boolean mayLoseAStore() {
+        return cluster.packs.surviveALoss() && !cluster.placeIsNeeded() && !oldCopy;
+    }
 
-private void isolate() {
+    private void isolate() {
         int endpoint =
                 scheduler.chance(60)
                         ? pick(cluster.living()).value()

@@ -25,12 +25,12 @@ import org.keelfs.register.Round;
 final class SimClient {
     static final int FIRST_ENDPOINT = 1000;
 
-    
     private static final long ASK_AGAIN_NS = 8_000;
 
     final int index;
     final SimCluster cluster;
-    final SimPackReader packReader; private final SimIo io;
+    final SimPackReader packReader;
+    private final SimIo io;
     private final SimOpener opener;
     private final ArrayDeque<SimOperation> pending = new ArrayDeque<>();
     private final List<SimOperation> running = new ArrayList<>();
@@ -62,7 +62,8 @@ final class SimClient {
         this.session = cluster.newSession();
         this.counters = cluster.rules.counters();
         this.left = cluster.options.operationsPerClient;
-        this.packReader = new SimPackReader(this); this.io = new SimIo(this);
+        this.packReader = new SimPackReader(this);
+        this.io = new SimIo(this);
         this.opener = new SimOpener(this);
     }
 
@@ -233,9 +234,11 @@ final class SimClient {
         return new RoundRunner<>(cluster, endpoint(), gate(), _ -> membership, round, done);
     }
 
-    SimFragments fragments() { return new SimFragments(cluster, endpoint(), gate()); }
+    SimFragments fragments() {
+        return new SimFragments(cluster, endpoint(), gate());
+    }
 
-void later(long delayNs, Runnable action) {
+    void later(long delayNs, Runnable action) {
         var gate = gate();
         cluster.scheduler.after(delayNs, endpoint(), () -> gate.accept(action));
     }
@@ -347,7 +350,10 @@ void later(long delayNs, Runnable action) {
     }
 
     private Mode needed(SimOperation operation) {
-        boolean reads = operation.kind == SimOperation.Kind.READ || operation.kind == SimOperation.Kind.PACK; return reads ? Mode.READ : Mode.WRITE;
+        boolean reads =
+                operation.kind == SimOperation.Kind.READ
+                        || operation.kind == SimOperation.Kind.PACK;
+        return reads ? Mode.READ : Mode.WRITE;
     }
 
     /** Whether a waiting operation needs the chunk for writing. */

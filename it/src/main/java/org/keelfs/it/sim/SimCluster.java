@@ -49,7 +49,9 @@ public final class SimCluster {
     final SimRules rules;
     final SimNetwork network;
     final SimMetadata metadata;
-    final SimHealing healing; final SimPacks packs; final SimPackCounts packCounts = new SimPackCounts();
+    final SimHealing healing;
+    final SimPacks packs;
+    final SimPackCounts packCounts = new SimPackCounts();
     final History history = new History();
     final DeviceCounts counts = new DeviceCounts();
     private final TreeMap<NodeId, SimNode> nodes = new TreeMap<>();
@@ -66,7 +68,9 @@ public final class SimCluster {
             long hash,
             long events,
             int answered,
-            DeviceCounts counts, SimPackCounts packCounts, List<String> trace) {}
+            DeviceCounts counts,
+            SimPackCounts packCounts,
+            List<String> trace) {}
 
     private SimCluster(long seed, SimOptions options, SimRules rules, boolean tracing) {
         this.scheduler = new SimScheduler(seed);
@@ -78,7 +82,8 @@ public final class SimCluster {
             addNode();
         }
         this.metadata = new SimMetadata(this);
-        this.healing = new SimHealing(this); this.packs = new SimPacks(this);
+        this.healing = new SimHealing(this);
+        this.packs = new SimPacks(this);
         for (int i = 0; i < options.clients; i++) {
             clients.add(new SimClient(i, this));
         }
@@ -98,7 +103,8 @@ public final class SimCluster {
                 cluster.scheduler.hash(),
                 cluster.scheduler.executed(),
                 cluster.history.answered(),
-                cluster.counts, cluster.packCounts,
+                cluster.counts,
+                cluster.packCounts,
                 cluster.trace == null ? List.of() : cluster.trace);
     }
 
@@ -122,7 +128,10 @@ public final class SimCluster {
             return "liveness: not done in time: " + unfinished();
         }
         clients.forEach(SimClient::abandon);
-        String violation = history.check(); if (violation == null) { packs.check(); }
+        String violation = history.check();
+        if (violation == null) {
+            packs.check();
+        }
         return violation == null ? replicate() : violation;
     }
 

@@ -1,17 +1,16 @@
 package org.keelfs.it.sim;
 
-import org.keelfs.namespace.PackRow;
-import org.keelfs.namespace.Packs;
-import org.keelfs.register.UncoveredSectors;
-import org.keelfs.register.ValueRun;
-import java.util.Collections;
 import java.util.List;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Tables;
+import org.keelfs.register.UncoveredSectors;
+import org.keelfs.register.ValueRun;
 
 /** The state of the file in the tables and at the nodes, for the checks of a run. */
 record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
@@ -37,14 +36,16 @@ record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
         var id = tables.chunkAt(file, index);
         ChunkRow row = id == null ? null : tables.chunk(id);
         List<ValueRun> found = row == null ? List.of() : frozenValues(row);
- List<Long> values = SimPayload.valuesOf(cluster.whole(), found);
- var uncovered = new UncoveredSectors(cluster.whole());
- found.forEach(uncovered::cover);
- PackRow pack = tables.packs().pack(Packs.at(tables, file, index));
- return pack == null ? values : SimStripe.of(pack).fill(cluster.whole(), values, uncovered.sectors());
- }
+        List<Long> values = SimPayload.valuesOf(cluster.whole(), found);
+        var uncovered = new UncoveredSectors(cluster.whole());
+        found.forEach(uncovered::cover);
+        PackRow pack = tables.packs().pack(Packs.at(tables, file, index));
+        return pack == null
+                ? values
+                : SimStripe.of(pack).fill(cluster.whole(), values, uncovered.sectors());
+    }
 
- private List<ValueRun> frozenValues(ChunkRow row) {
+    private List<ValueRun> frozenValues(ChunkRow row) {
         for (NodeId member : row.replicas().nodes()) {
             var node = cluster.node(member);
             var state = node.state(row.id());

@@ -1,17 +1,18 @@
 package org.keelfs.it.sim;
 
-import java.util.function.IntFunction;
-import java.util.function.Consumer;
-import org.keelfs.namespace.Fragment;
-import java.util.stream.IntStream;
 import java.util.List;
 import java.util.Map;
-import org.keelfs.register.Membership;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
 import org.keelfs.model.NodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.register.Membership;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
-import org.keelfs.model.SectorRun;
-import java.util.TreeMap;
+
 /**
  * Reads and writes fragments over the simulated network.
  *
@@ -23,24 +24,44 @@ record SimFragments(SimCluster cluster, int endpoint, Consumer<Runnable> gate) {
 
     /** Answers the fragments that were read, by their index. */
     void read(List<Fragment> all, Consumer<Map<Integer, Long>> done) {
-        ask(all, i -> new RegisterRequest.Read(all.get(i).id(), all.get(i).epoch(), ROW), replies -> {
-            var read = new TreeMap<Integer, Long>();
-            replies.forEach((i, reply) -> {
-                if (reply instanceof RegisterReply.Values(var values) && !values.isEmpty()) {
-                    read.put(i, SimPayload.valuesOf(ROW, values).getFirst());
-                }
-            });
-            done.accept(read);
-        });
+        ask(
+                all,
+                i -> new RegisterRequest.Read(all.get(i).id(), all.get(i).epoch(), ROW),
+                replies -> {
+                    var read = new TreeMap<Integer, Long>();
+                    replies.forEach(
+                            (i, reply) -> {
+                                if (reply instanceof RegisterReply.Values(var values)
+                                        && !values.isEmpty()) {
+                                    read.put(i, SimPayload.valuesOf(ROW, values).getFirst());
+                                }
+                            });
+                    done.accept(read);
+                });
     }
 
     /** Answers the number of fragments that are durable. */
     void write(List<Fragment> all, IntFunction<Long> values, Consumer<Long> done) {
-        ask(all, i -> new RegisterRequest.Write(all.get(i).id(), all.get(i).epoch(), ROW, all.get(i).timestamp(), new SimPayload(values.apply(i), 1)),
-            replies -> done.accept(replies.values().stream().filter(RegisterReply.Stored.class::isInstance).count()));
+        ask(
+                all,
+                i ->
+                        new RegisterRequest.Write(
+                                all.get(i).id(),
+                                all.get(i).epoch(),
+                                ROW,
+                                all.get(i).timestamp(),
+                                new SimPayload(values.apply(i), 1)),
+                replies ->
+                        done.accept(
+                                replies.values().stream()
+                                        .filter(RegisterReply.Stored.class::isInstance)
+                                        .count()));
     }
 
-    private void ask(List<Fragment> all, IntFunction<RegisterRequest> requests, Consumer<Map<Integer, RegisterReply>> done) {
+    private void ask(
+            List<Fragment> all,
+            IntFunction<RegisterRequest> requests,
+            Consumer<Map<Integer, RegisterReply>> done) {
         new Exchange(all, requests, done).send(ATTEMPTS);
     }
 
@@ -52,31 +73,58 @@ record SimFragments(SimCluster cluster, int endpoint, Consumer<Runnable> gate) {
         private final Map<Integer, RegisterReply> replies = new TreeMap<>();
         private boolean ended;
 
-        Exchange(List<Fragment> all, IntFunction<RegisterRequest> requests, Consumer<Map<Integer, RegisterReply>> done) {
-            this.all = all; this.requests = requests; this.done = done;
+        Exchange(
+                List<Fragment> all,
+                IntFunction<RegisterRequest> requests,
+                Consumer<Map<Integer, RegisterReply>> done) {
+            this.all = all;
+            this.requests = requests;
+            this.done = done;
         }
 
         void send(int attemptsLeft) {
-            if (ended || attemptsLeft == 0) { end(); return; }
-            IntStream.range(0, all.size()).filter(i -> !replies.containsKey(i)).forEach(this::sendOne);
-            cluster.scheduler.after(SimCluster.ATTEMPT_NS, endpoint, () -> gate.accept(() -> send(attemptsLeft - 1)));
+            if (ended || attemptsLeft == 0) {
+                end();
+                return;
+            }
+            IntStream.range(0, all.size())
+                    .filter(i -> !replies.containsKey(i))
+                    .forEach(this::sendOne);
+            cluster.scheduler.after(
+                    SimCluster.ATTEMPT_NS,
+                    endpoint,
+                    () -> gate.accept(() -> send(attemptsLeft - 1)));
         }
 
         private void sendOne(int i) {
             NodeId node = all.get(i).node();
             var membership = new Membership(true, all.get(i).epoch());
-            Consumer<RegisterReply> back = reply -> cluster.network.send(node.value(), endpoint, () -> gate.accept(() -> onReply(i, reply)));
-            cluster.network.send(endpoint, node.value(), () -> cluster.node(node).receive(requests.apply(i), membership, back));
+            Consumer<RegisterReply> back =
+                    reply ->
+                            cluster.network.send(
+                                    node.value(),
+                                    endpoint,
+                                    () -> gate.accept(() -> onReply(i, reply)));
+            cluster.network.send(
+                    endpoint,
+                    node.value(),
+                    () -> cluster.node(node).receive(requests.apply(i), membership, back));
         }
 
         private void onReply(int i, RegisterReply reply) {
-            cluster.trace("%d <- %s for %s: %s", endpoint, all.get(i).node(), all.get(i).id(), reply);
+            cluster.trace(
+                    "%d <- %s for %s: %s", endpoint, all.get(i).node(), all.get(i).id(), reply);
             replies.put(i, reply);
-            if (replies.size() == all.size()) { end(); }
+            if (replies.size() == all.size()) {
+                end();
+            }
         }
 
         private void end() {
-            if (!ended) { ended = true; done.accept(replies); }
+            if (!ended) {
+                ended = true;
+                done.accept(replies);
+            }
         }
     }
 }

@@ -1,11 +1,10 @@
 package org.keelfs.it.sim;
 
-import org.jspecify.annotations.Nullable;
-import org.keelfs.register.ValueRun;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.model.SectorRun;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.ChunkSession;
@@ -14,6 +13,7 @@ import org.keelfs.register.ReadPlan;
 import org.keelfs.register.ReadRound;
 import org.keelfs.register.ReadRound.FirstAsked;
 import org.keelfs.register.StaleEpoch;
+import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 
@@ -57,7 +57,10 @@ final class SimIo {
         }
         switch (operation.kind) {
             case READ -> {
-                if (absent && client.opener().pack() != 0) { readPack(operation, null, client.opener().pack(), List.of()); } else if (absent || session == null) { zeros(operation);
+                if (absent && client.opener().pack() != 0) {
+                    readPack(operation, null, client.opener().pack(), List.of());
+                } else if (absent || session == null) {
+                    zeros(operation);
                 } else {
                     read(operation, session);
                 }
@@ -70,7 +73,8 @@ final class SimIo {
                 }
             }
             case TRUNCATE -> truncate(operation);
-            case CLONE -> cloneChunk(operation); case PACK -> client.opener().startPacker(() -> client.end(operation));
+            case CLONE -> cloneChunk(operation);
+            case PACK -> client.opener().startPacker(() -> client.end(operation));
         }
     }
 
@@ -105,13 +109,21 @@ final class SimIo {
                 }
             }
             case ReadPlan.Ask(var parts) ->
-                    readPart(read, session, client.opener().pack(), new ArrayDeque<>(parts), new ArrayList<>());
+                    readPart(
+                            read,
+                            session,
+                            client.opener().pack(),
+                            new ArrayDeque<>(parts),
+                            new ArrayList<>());
         }
     }
 
     private void readPart(
             SimOperation read,
-            ChunkSession session, long pack, ArrayDeque<ReadPlan.RunPart> parts, List<ValueRun> values) {
+            ChunkSession session,
+            long pack,
+            ArrayDeque<ReadPlan.RunPart> parts,
+            List<ValueRun> values) {
         var part = parts.poll();
         if (part == null) {
             readPack(read, session, pack, values);
@@ -126,8 +138,10 @@ final class SimIo {
                         round,
                         session,
                         outcome -> {
-                            switch (cluster.rules.overPack(outcome, pack)) { case ReadOutcome.Answered(var found, _, _) -> {
-                                    values.addAll(found); readPart(read, session, pack, parts, values);
+                            switch (cluster.rules.overPack(outcome, pack)) {
+                                case ReadOutcome.Answered(var found, _, _) -> {
+                                    values.addAll(found);
+                                    readPart(read, session, pack, parts, values);
                                 }
                                 case ReadOutcome.InDoubt(_) -> settle(read, session);
                                 case StaleEpoch(_) -> over(read, session);
@@ -171,15 +185,24 @@ final class SimIo {
     }
 
     /** Answers a read. The pack has the sectors that the replicas have not named. */
-private void readPack(SimOperation read, @Nullable ChunkSession session, long pack, List<ValueRun> found) {
- client.packReader.read(new SimPackReader.Rest(0, pack, read.run, found), values -> client.answer(read, values), repacked -> {
-   if (repacked && session != null) { over(read, session); return; }
-   if (repacked && client.opener().isAbsent()) { client.opener().forget(); }
-   client.again(read);
- });
-}
+    private void readPack(
+            SimOperation read, @Nullable ChunkSession session, long pack, List<ValueRun> found) {
+        client.packReader.read(
+                new SimPackReader.Rest(0, pack, read.run, found),
+                values -> client.answer(read, values),
+                repacked -> {
+                    if (repacked && session != null) {
+                        over(read, session);
+                        return;
+                    }
+                    if (repacked && client.opener().isAbsent()) {
+                        client.opener().forget();
+                    }
+                    client.again(read);
+                });
+    }
 
-// ---- writes ----
+    // ---- writes ----
 
     private void sent(SimOperation write, ChunkSession session) {
         write.sentUnder = client.grant();

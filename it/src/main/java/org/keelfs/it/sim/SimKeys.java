@@ -1,13 +1,14 @@
 package org.keelfs.it.sim;
 
 import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.tables.Family;
 import org.keelfs.tables.KeySpace;
 import org.keelfs.tables.MemoryKeys;
-import org.jspecify.annotations.Nullable;
+
 /**
- * The store of the metadata server. A power cut takes back the commits of packs that are not synced.
- * Any other record counts as synced at once, with all records in front of it.
+ * The store of the metadata server. A power cut takes back the commits of packs that are not
+ * synced. Any other record counts as synced at once, with all records in front of it.
  */
 final class SimKeys implements KeySpace {
     private final KeySpace keys = new MemoryKeys();
@@ -17,10 +18,16 @@ final class SimKeys implements KeySpace {
     /** Applies a record that a power cut may take back. */
     void applyUnsynced(Runnable command) {
         unsynced = true;
-        try { command.run(); } finally { unsynced = false; }
+        try {
+            command.run();
+        } finally {
+            unsynced = false;
+        }
     }
 
-    void sync() { undo.clear(); }
+    void sync() {
+        undo.clear();
+    }
 
     /** Returns whether a record was lost. */
     boolean cutPower() {
@@ -34,14 +41,30 @@ final class SimKeys implements KeySpace {
         if (unsynced) {
             byte[] old = keys.get(family, key);
             undo.push(() -> keys.change(family, key, old));
-        } else { sync(); }
+        } else {
+            sync();
+        }
     }
 
-    @Override public byte @Nullable [] get(Family family, byte[] key) { return keys.get(family, key); }
+    @Override
+    public byte @Nullable [] get(Family family, byte[] key) {
+        return keys.get(family, key);
+    }
 
-    @Override public void scan(Family family, byte[] prefix, byte[] from, KeySpace.Visitor visitor) { keys.scan(family, prefix, from, visitor); }
+    @Override
+    public void scan(Family family, byte[] prefix, byte[] from, KeySpace.Visitor visitor) {
+        keys.scan(family, prefix, from, visitor);
+    }
 
-    @Override public void put(Family family, byte[] key, byte[] value) { beforeChange(family, key); keys.put(family, key, value); }
+    @Override
+    public void put(Family family, byte[] key, byte[] value) {
+        beforeChange(family, key);
+        keys.put(family, key, value);
+    }
 
-    @Override public void delete(Family family, byte[] key) { beforeChange(family, key); keys.delete(family, key); }
+    @Override
+    public void delete(Family family, byte[] key) {
+        beforeChange(family, key);
+        keys.delete(family, key);
+    }
 }

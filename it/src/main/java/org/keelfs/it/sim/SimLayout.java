@@ -23,7 +23,8 @@ record SimLayout(
         @Nullable ChunkRow chunk,
         @Nullable Hint hint,
         @Nullable WholeChunk before,
-        Membership.@Nullable CopySource origin, long pack) {
+        Membership.@Nullable CopySource origin,
+        long pack) {
     static SimLayout refused(Errno errno) {
         return new SimLayout(errno, null, null, null, null, 0);
     }

@@ -304,7 +304,7 @@ final class SimMetadata implements SimLeases.Port {
         var row = answer.chunk();
         var origin = row == null ? null : originOf(row);
         long pack = row != null ? row.pack() : answer.packed() == null ? 0 : answer.packed().pack();
- return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin, pack);
+        return new SimLayout(answer.refusal(), row, answer.hint(), answer.before(), origin, pack);
     }
 
     /** The origin of a copy that is not recorded OPEN. */
@@ -335,7 +335,9 @@ final class SimMetadata implements SimLeases.Port {
      * Seals under way are forgotten, and unanswered requests are repeated. All sessions reclaim
      * their leases at once.
      */
-    void restart() { cluster.trace("metadata restarts"); cluster.packs.restart();
+    void restart() {
+        cluster.trace("metadata restarts");
+        cluster.packs.restart();
         epochs = new Epochs(() -> Epochs.reserve(tables));
         fences = cluster.rules.fences(epochs);
         layouts = layoutTable();

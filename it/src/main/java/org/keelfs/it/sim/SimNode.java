@@ -53,12 +53,16 @@ final class SimNode {
         return table.state(chunk);
     }
 
-    List<ChunkId> chunks() { return table.chunks(); }
+    List<ChunkId> chunks() {
+        return table.chunks();
+    }
 
-/** Whether an older copy has taken the place of the store. */
-boolean wentBack() { return !nonVoting.equals(NonVoting.NONE); }
+    /** Whether an older copy has taken the place of the store. */
+    boolean wentBack() {
+        return !nonVoting.equals(NonVoting.NONE);
+    }
 
-List<ValueRun> values(ChunkId chunk) {
+    List<ValueRun> values(ChunkId chunk) {
         return table.values(chunk, cluster.whole());
     }
 

@@ -48,14 +48,24 @@ final class SimOpener {
     }
 
     /** The pack that has the chunk or lies below it, or 0. */
-long pack() { return layout == null ? 0 : layout.pack(); }
+    long pack() {
+        return layout == null ? 0 : layout.pack();
+    }
 
-/** Freezes the chunk and starts a packer, unless the chunk has no replicas. */
-void startPacker(Runnable then) {
- freeze(0, () -> { if (layout != null && chunk != null) { new SimPacker(client, layout, chunk).start(); } forget(); then.run(); });
-}
+    /** Freezes the chunk and starts a packer, unless the chunk has no replicas. */
+    void startPacker(Runnable then) {
+        freeze(
+                0,
+                () -> {
+                    if (layout != null && chunk != null) {
+                        new SimPacker(client, layout, chunk).start();
+                    }
+                    forget();
+                    then.run();
+                });
+    }
 
-boolean isAbsent() {
+    boolean isAbsent() {
         return absent;
     }
 

@@ -17,10 +17,10 @@ final class SimOperation {
         TRUNCATE,
         /** Another file gets the chunk too; nothing changes in this one. */
         CLONE,
-/** Starts a packer; nothing changes in the file. */
-PACK;
+        /** Starts a packer; nothing changes in the file. */
+        PACK;
 
-/** Whether its client does nothing else meanwhile. */
+        /** Whether its client does nothing else meanwhile. */
         boolean isExclusive() {
             return this == TRUNCATE || this == CLONE || this == PACK;
         }
@@ -51,8 +51,8 @@ PACK;
     /** The value that a host has sent for this write. */
     @Nullable ValueRun sent;
 
-/** Of the chunk that got this value. Only a chunk over a new pack has another one. */
-long keyId;
+    /** Of the chunk that got this value. Only a chunk over a new pack has another one. */
+    long keyId;
 
     /** A host's trim has met a chunk. A trim creates none. */
     boolean metChunk;

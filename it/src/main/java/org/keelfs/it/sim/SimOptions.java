@@ -16,15 +16,15 @@ public final class SimOptions {
     public int threadsPerClient = 1;
     public int missedRunsMax = 4;
 
-/** Longest pause of a thread between its operations. */
-public int thinkNs = 30_000;
+    /** Longest pause of a thread between its operations. */
+    public int thinkNs = 30_000;
 
     /** Shares of operations, in percent; the rest are reads. */
     public int writePercent = 45;
 
     public int trimPercent;
     public int truncatePercent;
- public int packPercent;
+    public int packPercent;
 
     /** The file is a device that its hosts write at once (R8). */
     public boolean shared;
@@ -65,11 +65,11 @@ public int thinkNs = 30_000;
 
     public int metadataRestartPercent;
 
-/** Chance that the metadata server loses its power just after the commit of a pack. */
-public int powerCutPercent;
+    /** Chance that the metadata server loses its power just after the commit of a pack. */
+    public int powerCutPercent;
 
-/** A fragment moves to another node. Lost fragments are always rebuilt. */
-public int rebuildPercent;
+    /** A fragment moves to another node. Lost fragments are always rebuilt. */
+    public int rebuildPercent;
 
     /** A healer that is not the holder catches a replica up (R7). */
     public int healerPercent;
@@ -157,16 +157,34 @@ public int rebuildPercent;
         return truncatePercent > 0 || copyPercent > 0 || packPercent > 0;
     }
 
-    /** Adds packers to these options. Runs get longer and calmer, so that packers reach their commits. */
-public void addPackers() {
- packPercent = 25; writePercent = Math.min(writePercent, 30); trimPercent = 10; truncatePercent = Math.min(truncatePercent, 4);
- sectors = Math.max(sectors, 2); spareNodes = Math.max(spareNodes, 1); threadsPerClient = Math.min(threadsPerClient, clients > 2 ? 1 : 2); operationsPerClient = 16; thinkNs = 200_000; faultSteps = 45; rebuildPercent = 15; powerCutPercent = 15;
- crashPercent /= 3; isolatePercent /= 3; freezePercent /= 3; clientCrashPercent /= 3; setChangePercent /= 3; metadataRestartPercent /= 3;
-// A shared device is packed only through a snapshot.
- copyPercent = shared ? 35 : copyPercent;
-}
+    /**
+     * Adds packers to these options. Runs get longer and calmer, so that packers reach their
+     * commits.
+     */
+    public void addPackers() {
+        packPercent = 25;
+        writePercent = Math.min(writePercent, 30);
+        trimPercent = 10;
+        truncatePercent = Math.min(truncatePercent, 4);
+        sectors = Math.max(sectors, 2);
+        spareNodes = Math.max(spareNodes, 1);
+        threadsPerClient = Math.min(threadsPerClient, clients > 2 ? 1 : 2);
+        operationsPerClient = 16;
+        thinkNs = 200_000;
+        faultSteps = 45;
+        rebuildPercent = 15;
+        powerCutPercent = 15;
+        crashPercent /= 3;
+        isolatePercent /= 3;
+        freezePercent /= 3;
+        clientCrashPercent /= 3;
+        setChangePercent /= 3;
+        metadataRestartPercent /= 3;
+        // A shared device is packed only through a snapshot.
+        copyPercent = shared ? 35 : copyPercent;
+    }
 
-private static int sometimes(SplittableRandom random, int most) {
+    private static int sometimes(SplittableRandom random, int most) {
         return random.nextInt(2) == 0 ? 0 : 1 + random.nextInt(most);
     }
 

@@ -1,14 +1,14 @@
 package org.keelfs.it.sim;
 
-import java.util.function.Consumer;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 import java.util.Optional;
-import org.keelfs.namespace.PackRow;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.SimPackCounts.PackCase;
 import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.PackRow;
 import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
-import org.keelfs.it.sim.SimPackCounts.PackCase;
 
 /** Completes the reads of a client from the pack below a chunk, as client.pack does. */
 final class SimPackReader {
@@ -26,25 +26,55 @@ final class SimPackReader {
      */
     record Rest(int index, long pack, SectorRun run, List<ValueRun> found) {}
 
-    SimPackReader(SimClient client) { this.client = client; this.cluster = client.cluster; }
+    SimPackReader(SimClient client) {
+        this.client = client;
+        this.cluster = client.cluster;
+    }
 
-    /** @param failed gets whether the chunk has another pack now */
+    /**
+     * @param failed gets whether the chunk has another pack now
+     */
     void read(Rest rest, Consumer<List<Long>> done, Consumer<Boolean> failed) {
         List<Long> values = SimPayload.valuesOf(rest.run, rest.found);
         UncoveredSectors uncovered = cluster.rules.uncovered(rest.run);
         rest.found.forEach(uncovered::cover);
-        if (rest.pack == 0 || uncovered.sectors().isEmpty()) { done.accept(values); return; }
-        Consumer<PackRow> read = pack -> client.fragments().read(pack.fragments(), fragments -> {
-            SimStripe stripe = SimStripe.decode(fragments);
-            if (stripe == null) { opened = null; failed.accept(false); return; }
-            cluster.packCounts.count(fragments.size() < pack.fragments().size() ? PackCase.READ_DEGRADED : PackCase.READ);
-            if (!rest.found.isEmpty()) { cluster.packCounts.count(PackCase.READ_BELOW_REPLICAS); }
-            done.accept(stripe.fill(rest.run, values, uncovered.sectors()));
-        });
-        if (opened != null && opened.id() == rest.pack) { read.accept(opened); return; }
-        client.<Optional<PackRow>>askInAnySession(reply -> reply.accept(cluster.packs.open(rest.index, rest.pack)), pack -> {
-            opened = pack.orElse(null);
-            pack.ifPresentOrElse(read, () -> failed.accept(true));
-        });
+        if (rest.pack == 0 || uncovered.sectors().isEmpty()) {
+            done.accept(values);
+            return;
+        }
+        Consumer<PackRow> read =
+                pack ->
+                        client.fragments()
+                                .read(
+                                        pack.fragments(),
+                                        fragments -> {
+                                            SimStripe stripe = SimStripe.decode(fragments);
+                                            if (stripe == null) {
+                                                opened = null;
+                                                failed.accept(false);
+                                                return;
+                                            }
+                                            cluster.packCounts.count(
+                                                    fragments.size() < pack.fragments().size()
+                                                            ? PackCase.READ_DEGRADED
+                                                            : PackCase.READ);
+                                            if (!rest.found.isEmpty()) {
+                                                cluster.packCounts.count(
+                                                        PackCase.READ_BELOW_REPLICAS);
+                                            }
+                                            done.accept(
+                                                    stripe.fill(
+                                                            rest.run, values, uncovered.sectors()));
+                                        });
+        if (opened != null && opened.id() == rest.pack) {
+            read.accept(opened);
+            return;
+        }
+        client.<Optional<PackRow>>askInAnySession(
+                reply -> reply.accept(cluster.packs.open(rest.index, rest.pack)),
+                pack -> {
+                    opened = pack.orElse(null);
+                    pack.ifPresentOrElse(read, () -> failed.accept(true));
+                });
     }
 }

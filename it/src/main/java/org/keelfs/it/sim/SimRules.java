@@ -1,18 +1,15 @@
 package org.keelfs.it.sim;
 
-import org.keelfs.layout.FragmentSwaps;
-import java.util.Arrays;
-import org.keelfs.model.ErasureCode;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.layout.PackDrafts;
-import org.keelfs.layout.PackRules;
-import org.keelfs.register.UncoveredSectors;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.layout.ChunkChange;
 import org.keelfs.layout.Epochs;
 import org.keelfs.layout.Fences;
+import org.keelfs.layout.FragmentSwaps;
 import org.keelfs.layout.LayoutRules;
+import org.keelfs.layout.PackDrafts;
+import org.keelfs.layout.PackRules;
+import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.ReplicaSet;
@@ -32,6 +29,7 @@ import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SharedReadRound;
 import org.keelfs.register.SharedWriteRound;
+import org.keelfs.register.UncoveredSectors;
 import org.keelfs.register.ValueRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
@@ -156,24 +154,40 @@ public class SimRules {
         return new SealRound(new SealPlan(grant, from, null, times));
     }
 
-// ---- packs ----
+    // ---- packs ----
 
-public PackRules packRules() { return new PackRules(); }
+    public PackRules packRules() {
+        return new PackRules();
+    }
 
-public PackDrafts drafts() { return new PackDrafts(); }
+    public PackDrafts drafts() {
+        return new PackDrafts();
+    }
 
-public UncoveredSectors uncovered(SectorRun run) { return new UncoveredSectors(run); }
+    public UncoveredSectors uncovered(SectorRun run) {
+        return new UncoveredSectors(run);
+    }
 
-/** The outcome of a read from replicas, as its client takes it.
- *
- * @param pack below the replicas, or 0 */
-public ReadOutcome overPack(ReadOutcome outcome, long pack) { return outcome; }
+    /**
+     * The outcome of a read from replicas, as its client takes it.
+     *
+     * @param pack below the replicas, or 0
+     */
+    public ReadOutcome overPack(ReadOutcome outcome, long pack) {
+        return outcome;
+    }
 
-/** How many fragments must be acknowledged before a commit. */
-public int fragmentsForCommit(ErasureCode code) { return code.fragments(); }
+    /** How many fragments must be acknowledged before a commit. */
+    public int fragmentsForCommit(ErasureCode code) {
+        return code.fragments();
+    }
 
-/** Whether the replicas of a packed chunk stay until its commit is synced. */
-public boolean syncsBeforeDrops() { return true; }
+    /** Whether the replicas of a packed chunk stay until its commit is synced. */
+    public boolean syncsBeforeDrops() {
+        return true;
+    }
 
-public FragmentSwaps swaps() { return new FragmentSwaps(); }
+    public FragmentSwaps swaps() {
+        return new FragmentSwaps();
+    }
 }

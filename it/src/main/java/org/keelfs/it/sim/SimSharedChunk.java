@@ -1,10 +1,9 @@
 package org.keelfs.it.sim;
 
-import java.util.Objects;
-import org.keelfs.register.ValueRun;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.layout.ChunkWant;
@@ -16,6 +15,7 @@ import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SharedWriteRound;
 import org.keelfs.register.StaleEpoch;
+import org.keelfs.register.ValueRun;
 import org.keelfs.register.WriteOutcome;
 
 /**
@@ -158,9 +158,15 @@ final class SimSharedChunk {
     // ---- operations ----
 
     private void run(SimOperation operation, Held held) {
-        boolean exists = held.session != null || held.layout.pack() != 0; operation.metChunk |= operation.kind == SimOperation.Kind.TRIM && exists; if (!exists && operation.kind == SimOperation.Kind.TRIM) {
+        boolean exists = held.session != null || held.layout.pack() != 0;
+        operation.metChunk |= operation.kind == SimOperation.Kind.TRIM && exists;
+        if (!exists && operation.kind == SimOperation.Kind.TRIM) {
             client.done(operation);
-        } else if (!operation.kind.stores() && held.session == null) { readPack(operation, held, List.of()); } else if (!operation.kind.stores() && held.session != null) { read(operation, held, held.session); } else if (held.session != null && held.isWritable()) {
+        } else if (!operation.kind.stores() && held.session == null) {
+            readPack(operation, held, List.of());
+        } else if (!operation.kind.stores() && held.session != null) {
+            read(operation, held, held.session);
+        } else if (held.session != null && held.isWritable()) {
             write(operation, held, held.session);
         } else {
             begin(operation); // The trim needs a copy of the frozen chunk.
@@ -183,16 +189,19 @@ final class SimSharedChunk {
     }
 
     private void readPack(SimOperation read, Held held, List<ValueRun> found) {
- client.packReader.read(new SimPackReader.Rest(index, held.layout.pack(), read.run, found), values -> client.answer(read, values), _ -> begin(read));
-}
+        client.packReader.read(
+                new SimPackReader.Rest(index, held.layout.pack(), read.run, found),
+                values -> client.answer(read, values),
+                _ -> begin(read));
+    }
 
-private void write(SimOperation write, Held held, ChunkSession session) {
- long keyId = Objects.requireNonNull(held.layout.chunk()).keyId();
- if (write.sent != null && write.keyId != keyId ) {
-   client.end(write); // EIO: a pack has no timestamps, and may hold a later value.
-   return;
- }
- write.keyId = keyId;
+    private void write(SimOperation write, Held held, ChunkSession session) {
+        long keyId = Objects.requireNonNull(held.layout.chunk()).keyId();
+        if (write.sent != null && write.keyId != keyId) {
+            client.end(write); // EIO: a pack has no timestamps, and may hold a later value.
+            return;
+        }
+        write.keyId = keyId;
         write.entries.forEach(entry -> cluster.history.sent(entry, session.grant().epoch()));
         var round =
                 write.sent == null

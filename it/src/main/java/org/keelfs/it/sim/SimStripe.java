@@ -1,17 +1,17 @@
 package org.keelfs.it.sim;
 
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
-import java.nio.ByteBuffer;
-import org.keelfs.model.ErasureCode;
-import org.keelfs.base.Invariant;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
-import org.keelfs.namespace.PackRow;
-import org.keelfs.model.SectorRun;
-import org.keelfs.crypto.Sha256;
 import java.util.function.IntToLongFunction;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.PackRow;
 
 /**
  * The contents of a pack under the code 2+1. Each sector is a number of 16 bits, and each fragment
@@ -45,16 +45,25 @@ record SimStripe(long stream) {
         return fragments.size() < CODE.data() ? null : decode(i -> fragments.getOrDefault(i, all));
     }
 
-    static byte[] hash(long value) { return ByteBuffer.allocate(Sha256.BYTES).putLong(value).array(); }
+    static byte[] hash(long value) {
+        return ByteBuffer.allocate(Sha256.BYTES).putLong(value).array();
+    }
 
     long fragment(int i) {
-        return i < CODE.data() ? (stream >>> (Byte.SIZE * i)) & EVEN_BYTES : fragment(0) ^ fragment(1);
+        return i < CODE.data()
+                ? (stream >>> (Byte.SIZE * i)) & EVEN_BYTES
+                : fragment(0) ^ fragment(1);
     }
 
     /** Puts the pack's sectors into the values of a run. */
     List<Long> fill(SectorRun run, List<Long> values, BitSet sectors) {
         var filled = new ArrayList<>(values);
-        sectors.stream().forEach(i -> filled.set(i - run.first(), (stream >>> (Short.SIZE * i)) & SECTOR_MASK));
+        sectors.stream()
+                .forEach(
+                        i ->
+                                filled.set(
+                                        i - run.first(),
+                                        (stream >>> (Short.SIZE * i)) & SECTOR_MASK));
         return filled;
     }
 }

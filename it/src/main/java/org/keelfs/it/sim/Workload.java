@@ -39,7 +39,9 @@ final class Workload {
         if (isHost) {
             return kind.stores() ? share(options, kind) : 0;
         }
-        return kind == Kind.CLONE ? options.copyPercent : kind == Kind.PACK ? options.packPercent : 0;
+        return kind == Kind.CLONE
+                ? options.copyPercent
+                : kind == Kind.PACK ? options.packPercent : 0;
     }
 
     /** In percent. */
@@ -49,7 +51,8 @@ final class Workload {
             case TRIM -> options.trimPercent;
             case TRUNCATE -> options.truncatePercent;
             case CLONE -> options.copyPercent / 3;
-            case PACK -> options.packPercent; case READ -> 0;
+            case PACK -> options.packPercent;
+            case READ -> 0;
         };
     }
 }

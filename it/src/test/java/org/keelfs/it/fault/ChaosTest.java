@@ -79,7 +79,8 @@ final class ChaosTest {
                 chaos(("--minutes 1" + (seed.isEmpty() ? "" : " --seed " + seed)).split(" "))
                         .orThrow();
         assertTrue(said.contains("Nothing is lost after "), said);
-        assertTrue(said.matches("(?s).*The packer has packed [1-9].*"), said); assertTrue(said.matches("(?s).* after [1-9]\\d* faults: [1-9]\\d* files .*"), said);
+        assertTrue(said.matches("(?s).*The packer has packed [1-9].*"), said);
+        assertTrue(said.matches("(?s).* after [1-9]\\d* faults: [1-9]\\d* files .*"), said);
         for (String workload : List.of("fio", "git", "sqlite", "log")) {
             assertTrue(said.matches("(?s).*\n" + workload + " has checked itself [1-9].*"), said);
         }

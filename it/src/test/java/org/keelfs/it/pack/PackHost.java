@@ -1,12 +1,12 @@
 package org.keelfs.it.pack;
 
-import org.keelfs.client.block.BlockDevices;
 import java.nio.ByteBuffer;
-import org.keelfs.client.api.OpenFlags;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.pack.ChunkPlaces;
@@ -28,18 +28,16 @@ final class PackHost implements AutoCloseable {
     private final Packer packer;
     private final PackImage image;
 
-    PackHost(Cluster cluster, String name) { this(cluster.config("mount1"), cluster.directory().resolveSibling(name)); }
+    PackHost(Cluster cluster, String name) {
+        this(cluster.config("mount1"), cluster.directory().resolveSibling(name));
+    }
 
-PackHost(Path config, Path state) {
-        var settings =
-                Map.of(
-                        "KEELFS_STATE_DIR",
-                        state.toString(),
-                        "KEELFS_METRICS_PORT",
-                        "0");
+    PackHost(Path config, Path state) {
+        var settings = Map.of("KEELFS_STATE_DIR", state.toString(), "KEELFS_METRICS_PORT", "0");
         this.stack =
                 ClientStack.open(
-                        ConfigFile.load(config, MountConfig.class, settings), String.valueOf(state.getFileName()));
+                        ConfigFile.load(config, MountConfig.class, settings),
+                        String.valueOf(state.getFileName()));
         this.packer = stack.packer();
         this.image = packer.newImage();
     }
@@ -52,27 +50,42 @@ PackHost(Path config, Path state) {
         return packer;
     }
 
-    BlockDevices devices() { return stack.devices(ROOT); }
+    BlockDevices devices() {
+        return stack.devices(ROOT);
+    }
 
-InodeId inode(String path) {
- InodeId found = InodeId.ROOT;
- for (String name : path.split("/", -1)) { found = stack.fileSystem().lookup(ROOT, found, Name.of(name)).attributes().inode(); }
- return found;
-}
+    InodeId inode(String path) {
+        InodeId found = InodeId.ROOT;
+        for (String name : path.split("/", -1)) {
+            found = stack.fileSystem().lookup(ROOT, found, Name.of(name)).attributes().inode();
+        }
+        return found;
+    }
 
-/** The first bytes of a file. */
-byte[] read(String path, int length) {
- InodeId inode = inode(path);
- long handle = stack.fileSystem().open(ROOT, inode, OpenFlags.READ_ONLY).handle();
- var bytes = new byte[length];
- for (int at = 0; at < length; at += 1 << 20) {
-   int _ = stack.fileSystem().read(ROOT, inode, handle, at, ByteBuffer.wrap(bytes, at, Math.min(1 << 20, length - at)).slice(), false);
- }
- stack.fileSystem().release(ROOT, inode, handle, 0, false);
- return bytes;
-}
+    /** The first bytes of a file. */
+    byte[] read(String path, int length) {
+        InodeId inode = inode(path);
+        long handle = stack.fileSystem().open(ROOT, inode, OpenFlags.READ_ONLY).handle();
+        var bytes = new byte[length];
+        for (int at = 0; at < length; at += 1 << 20) {
+            int _ =
+                    stack.fileSystem()
+                            .read(
+                                    ROOT,
+                                    inode,
+                                    handle,
+                                    at,
+                                    ByteBuffer.wrap(bytes, at, Math.min(1 << 20, length - at))
+                                            .slice(),
+                                    false);
+        }
+        stack.fileSystem().release(ROOT, inode, handle, 0, false);
+        return bytes;
+    }
 
-PackResult pack(String path, long index, PackOptions options) { return packer.pack(ROOT, inode(path), index, options, image); }
+    PackResult pack(String path, long index, PackOptions options) {
+        return packer.pack(ROOT, inode(path), index, options, image);
+    }
 
     /** Packs all chunks of a file. */
     List<PackResult> pack(String name, PackOptions options) {

@@ -1,14 +1,14 @@
 package org.keelfs.it.sim;
 
-import org.junit.jupiter.api.Tag;
-import org.keelfs.it.cluster.Tags;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.sim.mutant.Mutant;
 
 /** The simulator over fixed seeds; scripts/simulate goes further. */
@@ -16,8 +16,8 @@ class SimulatorTest {
     /** Seconds on one core. */
     private static final int SEEDS = 4_000;
 
-/** A run with packers is four times as long. */
-private static final int PACK_SEEDS = 300;
+    /** A run with packers is four times as long. */
+    private static final int PACK_SEEDS = 300;
 
     /** Seeds of each variant's scenario on which the right rules must hold. */
     private static final int CONTROL_SEEDS = 60;
@@ -37,20 +37,31 @@ private static final int PACK_SEEDS = 300;
     }
 
     private static void playWithPackers(int seeds) {
-  var counts = new SimPackCounts();
-  for (long seed = 1; seed <= seeds; seed++) {
-    var result = Mutant.NONE_WITH_PACKS.run(seed, false);
-    assertNull(result.violation(), "seed " + seed + ": " + Mutant.NONE_WITH_PACKS.options(seed));
-    counts.add(result.packCounts());
-  }
-  for (SimPackCounts.PackCase each : SimPackCounts.PackCase.values()) { assertTrue(counts.of(each) > 0, each + " is missing in " + counts); }
-}
+        var counts = new SimPackCounts();
+        for (long seed = 1; seed <= seeds; seed++) {
+            var result = Mutant.NONE_WITH_PACKS.run(seed, false);
+            assertNull(
+                    result.violation(),
+                    "seed " + seed + ": " + Mutant.NONE_WITH_PACKS.options(seed));
+            counts.add(result.packCounts());
+        }
+        for (SimPackCounts.PackCase each : SimPackCounts.PackCase.values()) {
+            assertTrue(counts.of(each) > 0, each + " is missing in " + counts);
+        }
+    }
 
-@Test void packingChangesNoByteAndLosesNoFragment() { playWithPackers(PACK_SEEDS); }
+    @Test
+    void packingChangesNoByteAndLosesNoFragment() {
+        playWithPackers(PACK_SEEDS);
+    }
 
-@Test @Tag(Tags.VARIANTS) void packingChangesNoByteOverManySeeds() { playWithPackers(10 * PACK_SEEDS); }
+    @Test
+    @Tag(Tags.VARIANTS)
+    void packingChangesNoByteOverManySeeds() {
+        playWithPackers(10 * PACK_SEEDS);
+    }
 
-@Test
+    @Test
     void aSeedRunTwiceGivesTheSameEvents() {
         for (long seed = 1; seed <= 50; seed++) {
             assertEquals(
@@ -63,14 +74,18 @@ private static final int PACK_SEEDS = 300;
     @ParameterizedTest
     @EnumSource(Mutant.class)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
-        int seeds = variant.options(1).packPercent > 0 ? CONTROL_SEEDS / 4 : CONTROL_SEEDS; for (long seed = 1; seed <= seeds; seed++) {
+        int seeds = variant.options(1).packPercent > 0 ? CONTROL_SEEDS / 4 : CONTROL_SEEDS;
+        for (long seed = 1; seed <= seeds; seed++) {
             var result = SimCluster.run(seed, variant.options(seed), new SimRules(), false);
             assertNull(result.violation(), "seed " + seed + ": " + variant.options(seed));
         }
     }
 
     @ParameterizedTest
-    @EnumSource(value = Mutant.class, mode = EnumSource.Mode.EXCLUDE, names = {"NONE", "NONE_WITH_PACKS"})
+    @EnumSource(
+            value = Mutant.class,
+            mode = EnumSource.Mode.EXCLUDE,
+            names = {"NONE", "NONE_WITH_PACKS"})
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

@@ -152,17 +152,40 @@ public enum Mutant {
                 o.writePercent = 80;
                 o.freezePercent = 40;
             }),
-/** Nothing is broken, and the clients also pack. */
-NONE_WITH_PACKS(SimRules::new, SimOptions::addPackers),
-PACK_COMMITTED_IN_ANY_EPOCH(PackMutants.IgnoresEpoch::new, SimOptions::addPackers),
-TAKEN_OVER_AFTER_THE_FREEZE(PackMutants.TakesOverAfterFreeze::new, o -> { o.addPackers(); o.hints = 100; }),
-PACK_COMMITTED_WITH_K_FRAGMENTS(PackMutants.CommitsWithK::new, o -> { o.addPackers(); o.crashPercent = 40; o.writePercent = 15; }),
-REPLICAS_DROPPED_BEFORE_THE_SYNC(PackMutants.DropsBeforeSync::new, SimOptions::addPackers),
-REPORT_DROPS_A_PENDING_FRAGMENT(PackMutants.DropsPending::new, SimOptions::addPackers),
-HOLE_READ_FROM_THE_PACK(PackMutants.HoleFromPack::new, SimOptions::addPackers),
-SILENT_REPLICAS_READ_AS_UNWRITTEN(PackMutants.SilenceIsUnwritten::new, o -> { o.addPackers(); o.lossPercent = 10; o.isolatePercent = 30; o.deadlineNs = 25_000; }),
-FRAGMENT_SWAPPED_WITHOUT_ITS_HASH(PackMutants.SwapsWithoutHash::new, SimOptions::addPackers),
-COPY_FORGETS_THE_PACK(PackMutants.CopyForgetsPack::new, o -> { o.addPackers(); o.copyPercent = 60; });
+    /** Nothing is broken, and the clients also pack. */
+    NONE_WITH_PACKS(SimRules::new, SimOptions::addPackers),
+    PACK_COMMITTED_IN_ANY_EPOCH(PackMutants.IgnoresEpoch::new, SimOptions::addPackers),
+    TAKEN_OVER_AFTER_THE_FREEZE(
+            PackMutants.TakesOverAfterFreeze::new,
+            o -> {
+                o.addPackers();
+                o.hints = 100;
+            }),
+    PACK_COMMITTED_WITH_K_FRAGMENTS(
+            PackMutants.CommitsWithK::new,
+            o -> {
+                o.addPackers();
+                o.crashPercent = 40;
+                o.writePercent = 15;
+            }),
+    REPLICAS_DROPPED_BEFORE_THE_SYNC(PackMutants.DropsBeforeSync::new, SimOptions::addPackers),
+    REPORT_DROPS_A_PENDING_FRAGMENT(PackMutants.DropsPending::new, SimOptions::addPackers),
+    HOLE_READ_FROM_THE_PACK(PackMutants.HoleFromPack::new, SimOptions::addPackers),
+    SILENT_REPLICAS_READ_AS_UNWRITTEN(
+            PackMutants.SilenceIsUnwritten::new,
+            o -> {
+                o.addPackers();
+                o.lossPercent = 10;
+                o.isolatePercent = 30;
+                o.deadlineNs = 25_000;
+            }),
+    FRAGMENT_SWAPPED_WITHOUT_ITS_HASH(PackMutants.SwapsWithoutHash::new, SimOptions::addPackers),
+    COPY_FORGETS_THE_PACK(
+            PackMutants.CopyForgetsPack::new,
+            o -> {
+                o.addPackers();
+                o.copyPercent = 60;
+            });
 
     private final Supplier<SimRules> rules;
     private final Consumer<SimOptions> scenario;
@@ -179,9 +202,11 @@ COPY_FORGETS_THE_PACK(PackMutants.CopyForgetsPack::new, o -> { o.addPackers(); o
         return options;
     }
 
-    private boolean isBroken() { return this != NONE && this != NONE_WITH_PACKS; }
+    private boolean isBroken() {
+        return this != NONE && this != NONE_WITH_PACKS;
+    }
 
-/** Runs one seed. */
+    /** Runs one seed. */
     public SimCluster.Result run(long seed, boolean tracing) {
         return SimCluster.run(seed, options(seed), rules.get(), tracing);
     }

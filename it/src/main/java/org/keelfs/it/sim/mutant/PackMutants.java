@@ -1,86 +1,156 @@
 package org.keelfs.it.sim.mutant;
 
-import org.keelfs.layout.FragmentSwaps;
-import org.keelfs.layout.ChunkChange;
-import org.keelfs.model.ChunkId;
-import org.keelfs.namespace.ChunkRow;
-import org.keelfs.model.ErasureCode;
-import org.keelfs.namespace.Fragment;
-import org.keelfs.layout.LayoutRules;
 import java.util.List;
-import org.keelfs.model.NodeId;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.it.sim.SimRules;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.FragmentSwaps;
+import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.PackDrafts;
-import org.keelfs.namespace.PackRow;
 import org.keelfs.layout.PackRules;
-import org.keelfs.namespace.Packs;
-import org.keelfs.register.QuorumLost;
-import org.keelfs.register.ReadOutcome;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ErasureCode;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.SessionRights;
-import org.keelfs.it.sim.SimRules;
-import org.keelfs.register.StampRun;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.Tables;
+import org.keelfs.register.QuorumLost;
+import org.keelfs.register.ReadOutcome;
+import org.keelfs.register.StampRun;
 import org.keelfs.register.UncoveredSectors;
+
 /** Packers, readers of packs and metadata servers that break one rule. */
 final class PackMutants {
     private PackMutants() {}
 
     /** A pack replaces its chunk in whatever epoch the chunk is by now. */
     static final class IgnoresEpoch extends SimRules {
-        @Override public PackRules packRules() { return new PackRules() {
-            @Override protected boolean isUnchanged(ChunkRow row, long epoch) { return super.isUnchanged(row, row.epoch()); } }; }
+        @Override
+        public PackRules packRules() {
+            return new PackRules() {
+                @Override
+                protected boolean isUnchanged(ChunkRow row, long epoch) {
+                    return super.isUnchanged(row, row.epoch());
+                }
+            };
+        }
     }
 
     /** A writer goes on in the epoch that a packer has read. */
     static final class TakesOverAfterFreeze extends SimRules {
-        @Override public LayoutRules layoutRules() { return new LayoutRules(SEAL_TIMEOUT_NS) {
-            @Override protected boolean endsWrites(Ask ask, SessionRights rights) { return false; } }; }
+        @Override
+        public LayoutRules layoutRules() {
+            return new LayoutRules(SEAL_TIMEOUT_NS) {
+                @Override
+                protected boolean endsWrites(Ask ask, SessionRights rights) {
+                    return false;
+                }
+            };
+        }
     }
 
     /** The packer does not wait for more fragments than a read needs. */
     static final class CommitsWithK extends SimRules {
-        @Override public int fragmentsForCommit(ErasureCode code) { return code.data(); }
+        @Override
+        public int fragmentsForCommit(ErasureCode code) {
+            return code.data();
+        }
     }
 
     /** Nodes are told to drop the replicas while a power cut can take the commit back. */
     static final class DropsBeforeSync extends SimRules {
-        @Override public boolean syncsBeforeDrops() { return false; }
+        @Override
+        public boolean syncsBeforeDrops() {
+            return false;
+        }
     }
 
     /** A fragment without a row is an orphan, even while its packer works. */
     static final class DropsPending extends SimRules {
-        @Override public PackDrafts drafts() { return new PackDrafts() {
-            @Override public boolean isPending(ChunkId id) { return false; } }; }
+        @Override
+        public PackDrafts drafts() {
+            return new PackDrafts() {
+                @Override
+                public boolean isPending(ChunkId id) {
+                    return false;
+                }
+            };
+        }
     }
 
     /** Only bytes hide the pack. */
     static final class HoleFromPack extends SimRules {
-        @Override public UncoveredSectors uncovered(SectorRun run) { return new UncoveredSectors(run) {
-            @Override public void cover(StampRun written) { if (!written.hole()) { super.cover(written); } } }; }
+        @Override
+        public UncoveredSectors uncovered(SectorRun run) {
+            return new UncoveredSectors(run) {
+                @Override
+                public void cover(StampRun written) {
+                    if (!written.hole()) {
+                        super.cover(written);
+                    }
+                }
+            };
+        }
     }
 
     /** The pack answers when the replicas over it do not. */
     static final class SilenceIsUnwritten extends SimRules {
-        @Override public ReadOutcome overPack(ReadOutcome outcome, long pack) {
-            return pack != 0 && outcome instanceof QuorumLost ? new ReadOutcome.Answered(List.of(), new NodeId(1), List.of()) : outcome;
+        @Override
+        public ReadOutcome overPack(ReadOutcome outcome, long pack) {
+            return pack != 0 && outcome instanceof QuorumLost
+                    ? new ReadOutcome.Answered(List.of(), new NodeId(1), List.of())
+                    : outcome;
         }
     }
 
     /** A rebuilt fragment replaces the old one, whatever its hash is. */
     static final class SwapsWithoutHash extends SimRules {
-        @Override public FragmentSwaps swaps() { return new FragmentSwaps() { @Override protected boolean hasRightHash(Fragment old, byte[] sha256) { return true; } }; }
+        @Override
+        public FragmentSwaps swaps() {
+            return new FragmentSwaps() {
+                @Override
+                protected boolean hasRightHash(Fragment old, byte[] sha256) {
+                    return true;
+                }
+            };
+        }
     }
 
     /** The copy of a frozen chunk has its replicas, but not the pack below them. */
     static final class CopyForgetsPack extends SimRules {
-        @Override public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
+        @Override
+        public @Nullable ChunkRow apply(ChunkChange change, Tables tables) {
             ChunkRow row = change.apply(tables);
-            if (row == null || row.pack() == 0 || !(change instanceof ChunkChange.Copy)) { return row; }
+            if (row == null || row.pack() == 0 || !(change instanceof ChunkChange.Copy)) {
+                return row;
+            }
             // The references stay right, so only a read can show the fault.
             PackRow pack = Packs.packOrThrow(tables, row.pack());
             tables.packs().putPack(pack.withReferences(pack.references() - 1));
-            var bare = new ChunkRow(row.id(), row.inode(), row.index(), row.epoch(), row.opened(), row.createdEpoch(), row.keyId(), row.wrappedKey(), row.replicas(), row.membersSince(), row.references(), row.hint(), row.lastWriter(), row.exposed(), row.frozenEpoch(), row.origin(), row.copies(), 0);
+            var bare =
+                    new ChunkRow(
+                            row.id(),
+                            row.inode(),
+                            row.index(),
+                            row.epoch(),
+                            row.opened(),
+                            row.createdEpoch(),
+                            row.keyId(),
+                            row.wrappedKey(),
+                            row.replicas(),
+                            row.membersSince(),
+                            row.references(),
+                            row.hint(),
+                            row.lastWriter(),
+                            row.exposed(),
+                            row.frozenEpoch(),
+                            row.origin(),
+                            row.copies(),
+                            0);
             tables.putChunk(bare);
             return bare;
         }

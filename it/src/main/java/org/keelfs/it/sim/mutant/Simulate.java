@@ -1,25 +1,26 @@
 package org.keelfs.it.sim.mutant;
 
-import org.keelfs.it.sim.SimPackCounts;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.DeviceCounts;
+import org.keelfs.it.sim.SimPackCounts;
 import org.keelfs.it.sim.failover.FailoverCounts;
 import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
 
 /**
- * Replays seeds: {@code scripts/simulate [--failover | --packs] [--mutant NAME] SEED...}, or a range {@code
- * FROM..TO}.
+ * Replays seeds: {@code scripts/simulate [--failover | --packs] [--mutant NAME] SEED...}, or a
+ * range {@code FROM..TO}.
  */
 public final class Simulate {
     private final boolean failover;
     private final @Nullable String variant;
     private final PrintStream out;
-    private DeviceCounts onDevices = new DeviceCounts(); private SimPackCounts onPacks = new SimPackCounts();
+    private DeviceCounts onDevices = new DeviceCounts();
+    private SimPackCounts onPacks = new SimPackCounts();
 
     private Simulate(boolean failover, @Nullable String variant, PrintStream out) {
         this.failover = failover;
@@ -50,14 +51,17 @@ public final class Simulate {
         long from = Long.parseLong(dots < 0 ? argument : argument.substring(0, dots));
         long to = dots < 0 ? from : Long.parseLong(argument.substring(dots + 2));
         long failed = 0;
-        var counts = new FailoverCounts(); onPacks = new SimPackCounts();
+        var counts = new FailoverCounts();
+        onPacks = new SimPackCounts();
         onDevices = new DeviceCounts();
         for (long seed = from; seed <= to; seed++) {
             boolean passed =
                     failover ? playFailover(seed, from == to, counts) : play(seed, from == to);
             failed += passed ? 0 : 1;
         }
-        out.printf("%s: %d failed; %s%n", argument, failed, failover ? counts : onDevices + "; packs: " + onPacks);
+        out.printf(
+                "%s: %d failed; %s%n",
+                argument, failed, failover ? counts : onDevices + "; packs: " + onPacks);
         return failed;
     }
 
@@ -65,7 +69,8 @@ public final class Simulate {
     private boolean play(long seed, boolean alone) {
         Mutant mutant = variant == null ? Mutant.NONE : Mutant.valueOf(variant);
         var result = mutant.run(seed, alone);
-        onDevices.add(result.counts()); onPacks.add(result.packCounts());
+        onDevices.add(result.counts());
+        onPacks.add(result.packCounts());
         if (alone || result.violation() != null) {
             out.printf("seed %d: %s%n", seed, mutant.options(seed));
             out.printf(
