@@ -123,7 +123,9 @@ final class SimOpener {
 
     /** Opens the chunk in a fresh epoch. */
     void openAnew() {
-        ask(true, cloning != null ? Use.FREEZE : client.wantsToStore() ? Use.CHANGE : Use.READ);
+        // A packer relies on FREEZE. The server refuses a clone without it.
+        boolean freezes = cloning != null && cluster.options.packPercent > 0;
+        ask(true, freezes ? Use.FREEZE : client.wantsToStore() ? Use.CHANGE : Use.READ);
     }
 
     /** Seals a chunk in an epoch without a writer, so that it can be cloned. */

@@ -202,7 +202,7 @@ final class PackFaultsTest {
      * The mount writes the second chunk all the time. It writes the first chunk, which is being
      * packed, at every other kill: such a write spoils the pack, and would hide a wrong commit.
      */
-    private void killAtEachStep(int parity, KillAtStep kill) throws IOException {
+    private void killAtEachStep(int parity, Runnable afterAll, KillAtStep kill) throws IOException {
         var names = new ArrayList<String>();
         for (PackStep step : PackStep.values()) {
             String name = step.name();
@@ -223,6 +223,7 @@ final class PackFaultsTest {
             sh("w %s 70".formatted(name));
             awaitAllNodes();
         }
+        afterAll.run();
         assertSame(names);
         names.forEach(name -> host.pack(name, OPTIONS));
         awaitStored(names.size() * 2 * FRAGMENTS);
@@ -251,6 +252,7 @@ final class PackFaultsTest {
     void aNodeIsKilledAtEachStep() throws IOException {
         killAtEachStep(
                 0,
+                () -> {},
                 (name, step, meanwhile) -> {
                     // It has a replica, and gets a fragment.
                     String node = host.places(name, 0).replicas().getFirst();
@@ -273,6 +275,7 @@ final class PackFaultsTest {
     void theMetadataServerIsKilledAtEachStep() throws IOException {
         killAtEachStep(
                 1,
+                this::restartNodes,
                 (name, step, meanwhile) ->
                         packWithFault(
                                 name,
@@ -285,11 +288,22 @@ final class PackFaultsTest {
                                 }));
     }
 
+    /**
+     * Only reports find the fragments of a draft that the server has lost. A node reports at its
+     * start, and every 10 minutes.
+     */
+    private void restartNodes() {
+        IntStream.rangeClosed(1, FRAGMENTS).forEach(i -> cluster.kill9("node" + i));
+        cluster.up();
+        awaitAllNodes();
+    }
+
     @Test
     void thePackerIsKilledAtEachStep() throws IOException {
         Path state = directory.resolve("killed");
         killAtEachStep(
                 1,
+                () -> {},
                 (name, step, meanwhile) -> {
                     Process packer =
                             new ProcessBuilder(
