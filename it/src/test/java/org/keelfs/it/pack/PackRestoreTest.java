@@ -143,4 +143,51 @@ final class PackRestoreTest {
                 findings(cluster.admin("fsck", "--repair")));
         awaitDeletions(cluster);
     }
+
+    /** The pack needs four fragments, and two of its five nodes have joined since the copy. */
+    @Test
+    void nodesThatComeLateStillCompleteAPack() {
+        try (Cluster cluster =
+                Cluster.builder().setting("heartbeat-ms", "500").start(directory.resolve("run"))) {
+            sh(cluster, "echo cold > file; sync file");
+            cluster.pause(SERVER);
+            bash(cluster, "cp -a '%s' copy");
+            cluster.resume(SERVER);
+            cluster.script(
+                            "up",
+                            List.of("--dir", cluster.directory().toString(), "--nodes", "5"),
+                            SHELL)
+                    .orThrow();
+            try (var host = new PackHost(cluster, "packer")) {
+                assertEquals(
+                        Fate.PACKED,
+                        host.pack("file", 0, PackHost.options("4+1", false, false)).fate());
+            }
+            awaitDeletions(cluster);
+            List.of("mount1", SERVER, "node4", "node5").forEach(cluster::stop);
+            bash(cluster, "rm -r '%1$s'; cp -a copy '%1$s'");
+            cluster.startServer(SERVER);
+            awaitFindings(cluster, "left lost main:/file", "left restored -");
+            assertEquals(
+                    List.of("left lost main:/file", "left restored -"),
+                    findings(cluster.admin("fsck", "--repair")),
+                    "three fragments must stay");
+
+            cluster.startServer("node4");
+            awaitFindings(cluster, "left degraded main:/file", "left restored -");
+            cluster.startServer("node5");
+            awaitFindings(cluster, "left restored -");
+            assertEquals(
+                    List.of("repaired restored -"), findings(cluster.admin("fsck", "--repair")));
+            cluster.kill9("node1");
+            assertTrue(cluster.admin("get", "file", "-").orThrow().contains("cold\n"));
+        }
+    }
+
+    private static void awaitFindings(Cluster cluster, String... expected) {
+        Cluster.await(
+                SHELL,
+                List.of(expected).toString(),
+                () -> findings(cluster.admin("fsck")).equals(List.of(expected)));
+    }
 }

@@ -222,4 +222,23 @@ final class ChangedPackerTest {
             assertEquals(Errno.ESTALE.number(), open(attacker, own, packed).getErrno());
         }
     }
+
+    /**
+     * The entry "pack" would take the read out of the count for alerts, and hide the new contents.
+     */
+    @Test
+    void theAuditLogTakesALimitedPackerForAWriter() throws Exception {
+        long inode = file("audited", "666");
+        try (var attacker = new RawSession(cluster, "attacker")) {
+            assertEquals(0, commit(attacker, inode, begin(attacker, inode)));
+        }
+        Cluster.await(
+                SHELL,
+                "the write in the audit log",
+                () ->
+                        cluster.admin("audit", "show")
+                                .orThrow()
+                                .lines()
+                                .anyMatch(line -> line.matches(".*attacker.* write .*/audited.*")));
+    }
 }

@@ -75,10 +75,15 @@ final class MountEvents {
 
     /**
      * A packer decides contents. Each "pack" follows one "read" of its file, and takes it out of
-     * the count for alerts. A pack without a read is a "write", as that of {@code put}.
+     * the count for alerts. A pack without a read is a "write", as that of {@code put}. So is each
+     * pack below the role root: a thief could hide his reads by it.
      */
     void onPacked(RpcPeer peer, @Nullable Session asker, CommitPackRequest request) {
-        Long readMs = recordedMs.get(new FileUse(request.getSession(), request.getInode(), "read"));
+        Long readMs =
+                asker == null || asker.rights().isLimited()
+                        ? null
+                        : recordedMs.get(
+                                new FileUse(request.getSession(), request.getInode(), "read"));
         var use =
                 new FileUse(
                         request.getSession(),

@@ -133,10 +133,15 @@ final class CheckRun implements Runnable {
         if (parts.log().readCommitted(Restores::isPending)) {
             var search = new ReplicaSearch(parts, report);
             search.run();
-            boolean ended = repairs && search.endRestore();
+            boolean waits = search.waitsForUnknownNodes();
+            boolean ended = repairs && !waits && search.endRestore();
+            String accepts =
+                    waits
+                            ? "fragments may belong to the lost files: start all nodes, or remove these files"
+                            : "--repair accepts it, and deletes the data of all later files";
             String next =
                     search.silent().isEmpty()
-                            ? "--repair accepts it, and deletes the data of all later files"
+                            ? accepts
                             : "start or remove the nodes "
                                     + search.silent().stream().map(NodeId::value).toList();
             long absent =

@@ -218,4 +218,9 @@ final class PackSearch {
         strays = null;
         return again;
     }
+
+    /** Whether a node has a fragment that no row knows. */
+    boolean hasStrays() throws InterruptedException {
+        return !strays().isEmpty();
+    }
 }

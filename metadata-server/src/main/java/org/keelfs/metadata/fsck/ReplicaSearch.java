@@ -85,6 +85,16 @@ final class ReplicaSearch {
         return silent;
     }
 
+    /**
+     * Whether fragments that the end of the restore would delete may belong to a missing chunk.
+     * Nodes that the copy does not know may have the rest of its pack, or its tombstones.
+     */
+    boolean waitsForUnknownNodes() throws InterruptedException {
+        return onExecutor(parts.marks()::unknownNodes) > 0
+                && !parts.log().readCommitted(tables -> tables.missingAfter(0, 1)).isEmpty()
+                && packs.hasStrays();
+    }
+
     /** Lets the server delete and heal again. Refused if a node was silent. */
     boolean endRestore() {
         boolean ends =

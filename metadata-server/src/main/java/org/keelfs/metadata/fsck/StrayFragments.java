@@ -43,7 +43,7 @@ final class StrayFragments {
                         log.readCommitted(
                                 tables ->
                                         all.stream()
-                                                .filter(each -> isUnknown(tables, each.id()))
+                                                .filter(each -> isUnknown(tables, each))
                                                 .toList());
                 query.inspect(unknown, Depth.LABELS).forEach(this::add);
                 page = query.list(node, page.getLast().id().value());
@@ -51,10 +51,13 @@ final class StrayFragments {
         }
     }
 
-    private static boolean isUnknown(Tables tables, ChunkId id) {
-        return tables.chunk(id) == null
-                && tables.packs().packOf(id) == null
-                && tables.packs().packed(id) == null;
+    /** A row may have the right id with a wrong node: an earlier search has missed the fragment. */
+    private static boolean isUnknown(Tables tables, Held held) {
+        PackRow pack = tables.packs().packOf(held.id());
+        return tables.chunk(held.id()) == null
+                && tables.packs().packed(held.id()) == null
+                && (pack == null
+                        || pack.fragments().stream().map(Held::of).noneMatch(held::equals));
     }
 
     private void add(Held held, ChunkFacts facts) {
@@ -133,5 +136,9 @@ final class StrayFragments {
     /** The id under which the packer has written a fragment. */
     static ChunkId firstId(PackRow pack, int index) {
         return new ChunkId(pack.id() + 1 + index);
+    }
+
+    boolean isEmpty() {
+        return found.isEmpty();
     }
 }
