@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -353,12 +354,15 @@ public class OpenChunk {
         if (others != null) {
             return others;
         }
-        // A lost pack must not keep its file from being overwritten.
+        // A lost pack must not keep its file from being overwritten. Its read would use up the
+        // time of the write.
+        long waitMs =
+                Math.min(shared.config().attemptMs(), shared.config().operationTimeoutMs() / 2);
         var _ =
                 search.get()
                         .whenComplete(
                                 (found, _) -> mine.complete(found == null ? new BitSet() : found));
-        return mine;
+        return mine.completeOnTimeout(new BitSet(), waitMs, TimeUnit.MILLISECONDS);
     }
 
     /** A write is stored. Returns how many sectors with data of the pack it has covered. */

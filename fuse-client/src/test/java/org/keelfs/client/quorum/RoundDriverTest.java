@@ -2,6 +2,7 @@ package org.keelfs.client.quorum;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -119,5 +120,12 @@ class RoundDriverTest {
         await("the next round ends at its deadline").until(next::isDone);
         assertInstanceOf(QuorumLost.class, next.get());
         await("all bytes are given back").until(() -> cluster.replies.bytesInUse() == 0);
+    }
+
+    /** The read of a lost pack waits as long as the write may take. */
+    @Test
+    void aWriterDoesNotWaitForALostPack() throws Exception {
+        var uncovered = new Chunk().findUncovered(CompletableFuture::new);
+        assertTrue(uncovered.get(CONFIG.operationTimeoutMs() / 2, TimeUnit.MILLISECONDS).isEmpty());
     }
 }
