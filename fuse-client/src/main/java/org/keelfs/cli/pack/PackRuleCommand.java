@@ -22,7 +22,8 @@ import picocli.CommandLine.Parameters;
 /** The command {@code keelfs pack rule}. */
 @Command(
         name = "rule",
-        description = "Sets the rule by which `pack run` packs the files below a directory.",
+        description =
+                "Sets the rule by which `pack run` packs the files below a directory. Needs DIR and --parity.",
         subcommands = {PackRuleCommand.ListRules.class, PackRuleCommand.RemoveRule.class})
 final class PackRuleCommand implements Callable<Integer> {
     private static final Duration AFTER = Duration.ofDays(7);
@@ -30,7 +31,10 @@ final class PackRuleCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
     @Mixin RuleOptions wanted = new RuleOptions();
 
-    @Parameters(arity = "0..1", paramLabel = "DIR", description = "Path in the volume.")
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "DIR",
+            description = "Path in the volume, not on a mount.")
     @Nullable String directory;
 
     @Override
@@ -40,7 +44,8 @@ final class PackRuleCommand implements Callable<Integer> {
         if (rule == null) {
             throw new CliException(
                     ExitCode.USAGE,
-                    "a rule needs a directory and --parity, such as: keelfs pack rule /archive --parity 4+2");
+                    "a rule needs --parity, and a directory in front of --dedup, such as:"
+                            + " keelfs pack rule /archive --parity 4+2");
         }
         try (var session = options.open();
                 Packer packer = session.packer()) {

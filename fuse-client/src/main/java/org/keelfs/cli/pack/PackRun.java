@@ -57,7 +57,7 @@ final class PackRun {
         }
         try (var progress = new Progress(path, totalBytes.get());
                 var workers = new PackWorkers(packer)) {
-            walk(trees, _ -> tally.omit(Omission.REFUSED), file -> start(file, workers, progress));
+            walk(trees, tally::omit, file -> start(file, workers, progress));
             workers.finish();
         }
     }
@@ -82,8 +82,10 @@ final class PackRun {
     }
 
     private void walk(
-            Map<String, Attributes> trees, Consumer<String> onRefused, Consumer<ColdFile> action) {
-        var walk = new FileWalk(session, onRefused);
+            Map<String, Attributes> trees,
+            Consumer<Omission> onOmitted,
+            Consumer<ColdFile> action) {
+        var walk = new FileWalk(session, _ -> onOmitted.accept(Omission.REFUSED));
         trees.forEach(
                 (tree, top) ->
                         walk.visit(
@@ -91,8 +93,11 @@ final class PackRun {
                                 top,
                                 (path, file) -> {
                                     PackRule rule = Objects.requireNonNull(rules.ruleFor(path));
-                                    if (file.size() >= Math.max(1, rule.minSizeBytes())
-                                            && rule.isCold(file)) {
+                                    if (file.size() < Math.max(1, rule.minSizeBytes())) {
+                                        onOmitted.accept(Omission.SMALL);
+                                    } else if (!rule.isCold(file)) {
+                                        onOmitted.accept(Omission.WARM);
+                                    } else {
                                         action.accept(
                                                 new ColdFile(
                                                         path, file, rule, new AtomicBoolean()));

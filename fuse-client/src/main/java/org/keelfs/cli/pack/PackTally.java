@@ -15,6 +15,8 @@ final class PackTally {
 
     /** Why a file is not packed, or only in part. */
     enum Omission {
+        WARM,
+        SMALL,
         CHANGED,
         REFUSED,
         FAILED
@@ -25,6 +27,8 @@ final class PackTally {
      *
      * @param dataBytes of the chunks that this run has packed or deduplicated
      * @param storedBytes of the fragments that this run has written
+     * @param warmFiles that have changed within the age of their rule
+     * @param smallFiles that are smaller than the size of their rule
      * @param refusedFiles with the directories that may not be listed
      * @param failures the first ones, each with its path
      */
@@ -34,11 +38,13 @@ final class PackTally {
             long alreadyPackedChunks,
             long dataBytes,
             long storedBytes,
+            long warmFiles,
+            long smallFiles,
             long changedFiles,
             long refusedFiles,
             long failedFiles,
             List<String> failures) {
-        /** One line, and a second one if files were left out. */
+        /** One line, and further ones if files were left out. */
         String text() {
             String done =
                     "%s packed, %d deduplicated, %d packed before: %s of data in %s"
@@ -48,6 +54,11 @@ final class PackTally {
                                     alreadyPackedChunks,
                                     Units.bytes(dataBytes),
                                     Units.bytes(storedBytes));
+            if (warmFiles + smallFiles > 0) {
+                done +=
+                        "%nfiles not due: %d changed within --after, %d smaller than --min-size"
+                                .formatted(warmFiles, smallFiles);
+            }
             return changedFiles + refusedFiles + failedFiles == 0
                     ? done
                     : done
@@ -86,6 +97,8 @@ final class PackTally {
                 chunks.getOrDefault(PackResult.Fate.ALREADY_PACKED, 0L),
                 dataBytes,
                 storedBytes,
+                files.getOrDefault(Omission.WARM, 0L),
+                files.getOrDefault(Omission.SMALL, 0L),
                 files.getOrDefault(Omission.CHANGED, 0L),
                 files.getOrDefault(Omission.REFUSED, 0L),
                 files.getOrDefault(Omission.FAILED, 0L),

@@ -23,7 +23,8 @@ final class RuleOptions {
             paramLabel = "TIME",
             converter = UnitOptions.Age.class,
             description =
-                    "Only files that have not changed for this time; default: 7d for a rule, else 0s.")
+                    "Only files that have not changed for this time, such as 12h;"
+                            + " default: 7d for `pack rule`, 0s for `pack run --parity`.")
     @Nullable Long afterMs;
 
     @Option(
@@ -32,7 +33,8 @@ final class RuleOptions {
             arity = "0..1",
             fallbackValue = "*",
             description =
-                    "Store equal chunks once, in files with such a name; default: all files. May be repeated.")
+                    "Store equal chunks once, in files whose name fits PATTERN, such as '*.iso';"
+                            + " without PATTERN in all files. May be repeated.")
     List<String> dedup = new ArrayList<>();
 
     @Option(

@@ -96,6 +96,7 @@ final class PackCommandsTest {
             k pack rule archive/warm/ --parity xor
             k pack run --all-volumes >said
             has '^2 chunks packed, 1 deduplicated, 0 packed before'
+            has '^files not due: 1 changed within --after, 300 smaller than --min-size$'
             [ "$before" = "$(times)" ]
             k pack status >said; has ' cluster$'
             k pack rule remove /archive/warm
