@@ -21,7 +21,9 @@ public final class PackWorkers implements AutoCloseable {
     private final ExecutorService threads =
             Executors.newCachedThreadPool(
                     Thread.ofPlatform().daemon().name("keelfs-pack").factory());
-    private final Semaphore turns = new Semaphore(Packer.THREADS_MAX);
+    private final Semaphore turns =
+            new Semaphore(
+                    Math.clamp(Runtime.getRuntime().availableProcessors(), 2, Packer.THREADS_MAX));
     private final List<PackImage> images = new ArrayList<>();
     private final Deque<PackImage> free = new ConcurrentLinkedDeque<>();
     private final AtomicReference<@Nullable Throwable> failure = new AtomicReference<>();

@@ -2,10 +2,12 @@ package org.keelfs.cli.mount;
 
 import java.io.IOException;
 import java.nio.channels.ReadableByteChannel;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.pack.PackImage;
 import org.keelfs.client.pack.PackOptions;
+import org.keelfs.client.pack.PackStep;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.InodeId;
 
@@ -18,6 +20,17 @@ record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
             throws IOException {
         int chunkBytes = packer.chunkBytes();
         try (var workers = new PackWorkers(packer)) {
+            var packed = new AtomicLong();
+            var read = new AtomicLong();
+            // The bar shows what is stored: reading is several chunks ahead.
+            packer.observe(
+                    step -> {
+                        if (step == PackStep.DONE) {
+                            synchronized (packed) {
+                                onCopied.accept(Math.min(read.get(), packed.addAndGet(chunkBytes)));
+                            }
+                        }
+                    });
             long size = 0;
             for (int length = chunkBytes; length == chunkBytes; ) {
                 PackImage image = workers.take();
@@ -25,16 +38,17 @@ record PackedUpload(VolumeSession session, Packer packer, PackOptions options) {
                 if (length > 0) {
                     long index = size / chunkBytes;
                     size += length;
+                    read.set(size);
                     extend(inode, handle, size);
                     workers.start(
                             image,
                             () -> {
                                 var _ = packer.insert(session.call(), inode, index, options, image);
                             });
-                    onCopied.accept(size);
                 }
             }
             workers.finish();
+            onCopied.accept(size);
         }
     }
 

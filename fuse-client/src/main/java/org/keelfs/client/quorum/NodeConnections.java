@@ -33,7 +33,7 @@ public final class NodeConnections implements AutoCloseable {
     private final MissedWrites missed = new MissedWrites();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
-    private record Dialed(String host, int port, NodeLink link) {
+    private record Dialed(String name, String host, int port, NodeLink link) {
         boolean isAt(String otherHost, int otherPort) {
             return host.equals(otherHost) && port == otherPort;
         }
@@ -62,6 +62,7 @@ public final class NodeConnections implements AutoCloseable {
                 links.put(
                         node,
                         new Dialed(
+                                replica.getName(),
                                 replica.getHost(),
                                 replica.getPort(),
                                 new NodeLink(
@@ -160,7 +161,14 @@ public final class NodeConnections implements AutoCloseable {
         for (NodeId node : nodes) {
             Dialed dialed = links.get(node);
             names.add(
-                    node + (dialed == null ? "" : " at " + Endpoints.of(dialed.host, dialed.port)));
+                    node
+                            + (dialed == null
+                                    ? ""
+                                    : " at "
+                                            + Endpoints.of(dialed.host, dialed.port)
+                                            + " ("
+                                            + dialed.name
+                                            + ")"));
         }
         return String.join(", ", names);
     }
