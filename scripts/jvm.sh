@@ -58,7 +58,8 @@ jvm_flags() {
                 # The young generation is always resident. The old one needs room for millions of small objects.
                 -Xmn40m)
             ;;
-        files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -Dkeelfs.log.level=OFF) ;;
+        # Native code does most of the work. With C2, put and get of 256 MiB took 25 to 50 % longer on two cores.
+        files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
     JVM_FLAGS+=("${more[@]}")
