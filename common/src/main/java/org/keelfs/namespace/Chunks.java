@@ -48,10 +48,11 @@ public final class Chunks {
 
     /** Adds a reference for a clone. */
     static void retain(NamespaceTables tables, ChunkId id) {
-        if (tables.packs().packed(id) instanceof PackedChunkRow packed) {
+        ChunkRow found = tables.chunk(id);
+        if (found == null && tables.packs().packed(id) instanceof PackedChunkRow packed) {
             tables.packs().putPacked(packed.withReferences(packed.references() + 1));
         } else {
-            tables.putChunk(chunkOrThrow(tables, id).frozen());
+            tables.putChunk((found == null ? chunkOrThrow(tables, id) : found).frozen());
         }
     }
 

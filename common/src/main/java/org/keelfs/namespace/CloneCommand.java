@@ -63,9 +63,8 @@ public record CloneCommand(
         }
         for (int i = 0; i < count; i++) {
             ChunkId chunk = tables.chunkAt(source, sourceChunk + i);
-            if (chunk != null
-                    && tables.packs().packed(chunk) == null
-                    && !isCloneable(Chunks.chunkOrThrow(tables, chunk))) {
+            // A packed chunk has no such row, and is frozen for ever.
+            if (chunk != null && tables.chunk(chunk) instanceof ChunkRow row && !isCloneable(row)) {
                 throw new FsException(Errno.EAGAIN, chunk + " is not sealed for readers");
             }
         }

@@ -216,7 +216,12 @@ class LayoutRulesTest {
 
         @Test
         void leasesAreRecalledOnlyBeforeASharedEpochBegins() {
-            var draws = List.of(LayoutDecision.CREATE, LayoutDecision.COPY, LayoutDecision.FRESH);
+            var draws =
+                    List.of(
+                            LayoutDecision.CREATE,
+                            LayoutDecision.COPY,
+                            LayoutDecision.OVERLAY,
+                            LayoutDecision.FRESH);
             for (LayoutDecision decision : LayoutDecision.values()) {
                 assertEquals(
                         draws.contains(decision),

@@ -78,7 +78,12 @@ final class StripeReader {
                 new SectorRun(
                         stripes.streamSectors() - PackForm.INDEX_SECTORS, PackForm.INDEX_SECTORS),
                 sectors);
-        return PackIndex.read(sectors, pack.row().form());
+        PackIndex index = PackIndex.read(sectors, pack.row().form());
+        FsException.require(
+                index.data().length() <= io.config().chunkSectors(),
+                Errno.EIO,
+                "the index of a pack reaches beyond its chunk");
+        return index;
     }
 
     /**

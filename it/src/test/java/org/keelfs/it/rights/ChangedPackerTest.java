@@ -90,6 +90,10 @@ final class ChangedPackerTest {
     }
 
     private static PackGrant begin(RawSession by, long inode) {
+        return begin(by, inode, FORM.toBuilder().clearFingerprint().build());
+    }
+
+    private static PackGrant begin(RawSession by, long inode, PackFormValue form) {
         Layout frozen = by.layout(inode, false, want -> want.setFreeze(true));
         return by.ask(
                 RpcMethod.BEGIN_PACK,
@@ -98,7 +102,7 @@ final class ChangedPackerTest {
                         .setInode(inode)
                         .setChunk(frozen.getChunk())
                         .setEpoch(frozen.getEpoch())
-                        .setForm(FORM)
+                        .setForm(form)
                         .build(),
                 PackGrant.parser());
     }
@@ -213,11 +217,11 @@ final class ChangedPackerTest {
         long own = file("guess", "666");
         try (var attacker = new RawSession(cluster, "attacker");
                 var victim = new RawSession(cluster, "victim")) {
-            PackGrant packed = begin(victim, secret);
+            PackGrant packed = begin(victim, secret, FORM);
             assertEquals(0, commit(victim, secret, packed));
-            assertEquals(packed.getPack().getId(), begin(victim, own).getPack().getId());
+            assertEquals(packed.getPack().getId(), begin(victim, own, FORM).getPack().getId());
             cluster.shell("chmod 600 secret; sync secret", SHELL).orThrow();
-            assertNotEquals(packed.getPack().getId(), begin(attacker, own).getPack().getId());
+            assertNotEquals(packed.getPack().getId(), begin(attacker, own, FORM).getPack().getId());
             assertEquals(Errno.EACCES.number(), open(attacker, secret, packed).getErrno());
             assertEquals(Errno.ESTALE.number(), open(attacker, own, packed).getErrno());
         }
