@@ -14,8 +14,8 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.SectorRun;
 
 /**
- * Checks the SHA-256 of each pack of a file while the file is copied. It hashes the copied bytes.
- * It reads a pack again only if the file has other bytes than the pack. Used by one thread.
+ * Checks the SHA-256 of each pack of a file while the file is copied. It hashes the copied bytes. A
+ * pack is read again only if the file has other bytes than the pack. Used by one thread.
  */
 final class PackCheck {
     private static final int SECTOR = SectorRun.SECTOR_BYTES;

@@ -76,7 +76,7 @@ public final class VolumeSession implements AutoCloseable {
             return config == null && dir == null && LoginFiles.ofThisUser().isLoggedIn();
         }
 
-        /** The same options for a volume of this host, whoever has logged in. */
+        /** The same options for a volume of this host, without the login of a person. */
         public Options ofHost(String name) {
             var other = new Options();
             other.config = paths().client();

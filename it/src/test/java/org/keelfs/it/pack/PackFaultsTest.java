@@ -254,7 +254,7 @@ final class PackFaultsTest {
                 0,
                 () -> {},
                 (name, step, meanwhile) -> {
-                    // It has a replica, and gets a fragment.
+                    // This node has a replica, and gets a fragment.
                     String node = host.places(name, 0).replicas().getFirst();
                     packWithFault(
                             name,
