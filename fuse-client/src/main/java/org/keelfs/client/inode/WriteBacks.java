@@ -116,6 +116,17 @@ public final class WriteBacks {
         send(settled);
     }
 
+    /**
+     * Sends the access time of a directory or a symbolic link, which has no {@link OwnedFile}.
+     * Never fails.
+     */
+    public void sendAccess(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        if (state != null && state.ownedOrNull() == null && state.hasUnsent()) {
+            send(List.of(inode));
+        }
+    }
+
     /** Sends size and times of these files in few round trips. */
     void send(List<InodeId> inodes) {
         for (int from = 0; from < inodes.size(); from += BATCH_MAX) {

@@ -213,6 +213,7 @@ final class Recalls implements RecallTarget {
             LOG.error("{}: its size is lost with the lease: {}", inode, e.getMessage());
             states.onError(inode, e.errno());
         }
+        writeBacks.sendAccess(inode);
         return well;
     }
 

@@ -12,6 +12,8 @@ import java.util.concurrent.TimeUnit;
 
 /** Runs commands with a hard timeout and keeps their output. */
 public final class Shell {
+    private static final int ERRORS_END_CHARS = 350;
+
     private Shell() {}
 
     /**
@@ -42,7 +44,17 @@ public final class Shell {
         @Override
         public String toString() {
             String how = exitCode == TIMED_OUT ? "timed out" : "ended with " + exitCode;
-            return command + "\n  " + how + "\n" + output + errors;
+
+            // CI shows only the first 450 characters of a failure.
+            String end = errors.substring(Math.max(0, errors.length() - ERRORS_END_CHARS)).strip();
+            return how
+                    + ": "
+                    + end
+                    + "\n"
+                    + command
+                    + "\n"
+                    + output
+                    + (errors.length() > ERRORS_END_CHARS ? errors : "");
         }
     }
 

@@ -76,6 +76,17 @@ final class TwoMountsTest {
         assertEquals("one\ntwo2\n5\ng\n600\n", seen);
     }
 
+    @Test
+    void theAccessTimeOfADirectoryOutlivesItsDelegation() {
+        shell(
+                        """
+                mkdir $A/accessed; touch $A/accessed/f; ls $A/accessed
+                before=$(stat -c %x $A/accessed)
+                test "$(stat -c %x $B/accessed)" = "$before"; test "$(stat -c %x $A/accessed)" = "$before"
+                """)
+                .orThrow();
+    }
+
     /** The kernel keeps attributes of all files, also of those without bytes. */
     @Test
     void aNewOwnerIsSeenOnTheOtherMountForEveryTypeOfFile() {

@@ -23,7 +23,7 @@ final class PackCommandsTest {
     /** {@code ends CODE TEXT COMMAND} expects this exit code, and one line with this text. */
     private static final String FUNCTIONS =
             """
-        set -euo pipefail; trap 'echo "failed: $BASH_COMMAND" >&2; cat said >&2' ERR
+        set -euo pipefail; trap 'failed="line $LINENO: $BASH_COMMAND"; cat said >&2; echo "failed in $failed" >&2' ERR
         cd "$LOCAL"; touch said
         k() { keelfs "$@" --dir "$RUN"; }
         has() { grep -qE -- "$1" said; }
@@ -90,7 +90,9 @@ final class PackCommandsTest {
                 """
             M=$RUN/mnt; mkdir -p $M/archive/{deep,warm}; head -c 1100000 /dev/urandom >one
             for name in a.iso deep/b.iso c.txt warm/d.iso; do cat one >$M/archive/$name; done
-            ln $M/archive/a.iso $M/archive/link.iso; touch $M/archive/deep/{1..300}; sync $M/archive/{*.*,*/*.iso}
+            ln $M/archive/a.iso $M/archive/link.iso; touch $M/archive/deep/{1..300}
+            # A glob would change the atime of the directory, and relatime would then hide a packer's read.
+            sync $M/archive/{a.iso,deep/b.iso,c.txt,warm/d.iso}
             times() { stat -c '%x %y %z' $M/archive $M/archive/a.iso; }; before=$(times)
             k pack rule /archive --after 0s --parity xor --dedup '*.iso'
             k pack rule archive/warm/ --parity xor
