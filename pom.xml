@@ -29,6 +29,7 @@
     <archunit.version>1.5.0</archunit.version>
     <bouncycastle.version>1.84</bouncycastle.version>
     <caffeine.version>3.2.4</caffeine.version>
+    <commons-compress.version>1.28.0</commons-compress.version>
     <conscrypt.version>2.9.0</conscrypt.version>
     <lz4.version>1.14.1</lz4.version>
     <errorprone.version>2.50.0</errorprone.version>
@@ -203,6 +204,11 @@
         <groupId>com.github.ben-manes.caffeine</groupId>
         <artifactId>caffeine</artifactId>
         <version>${caffeine.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.commons</groupId>
+        <artifactId>commons-compress</artifactId>
+        <version>${commons-compress.version}</version>
       </dependency>
       <dependency>
         <groupId>at.yawk.lz4</groupId>

@@ -19,6 +19,7 @@ jvm_part() {
     case "$1" in
         storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
         put | get | ls | pack | layout) printf files ;;
+        export | import | batch) printf trees ;;
         # The server of a block device is a client that runs for long, as a mount is.
         block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;
@@ -60,6 +61,8 @@ jvm_flags() {
             ;;
         # Native code does most of the work. With C2, put and get of 256 MiB took 25 to 50 % longer on two cores.
         files) JVM_FLAGS+=(-Xmx256m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
+        # These lease as many inodes as a mount. An import keeps its directories and hard links besides.
+        trees) JVM_FLAGS+=(-Xms160m -Xmn64m -Xmx768m -XX:MaxDirectMemorySize=512m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
         *) JVM_FLAGS+=(-Xmx128m -XX:TieredStopAtLevel=1 -Dkeelfs.log.level=OFF) ;;
     esac
     JVM_FLAGS+=("${more[@]}")
@@ -68,12 +71,13 @@ jvm_flags() {
 # jvm_cache CACHE LIB: adds the flags for a start-up cache to JVM_FLAGS, unless the cache is missing or a jar in LIB is
 # newer. The JVM itself ignores a cache that is damaged or made by another JVM, and these flags keep that silent.
 jvm_cache() {
-    local jar
-    [ -s "$1" ] || return 0
+    # The commands for trees run the same code as a mount, and take its cache.
+    local jar cache="${1/%trees.aot/mount.aot}"
+    [ -s "$cache" ] || return 0
     for jar in "$2"/*.jar; do
-        [ ! "$jar" -nt "$1" ] || return 0
+        [ ! "$jar" -nt "$cache" ] || return 0
     done
-    JVM_FLAGS=("${TRAINED_ARGS[@]}" "-XX:AOTCache=$1" -Xlog:disable
+    JVM_FLAGS=("${TRAINED_ARGS[@]}" "-XX:AOTCache=$cache" -Xlog:disable
         "-Xlog:all=warning,aot*=off,cds*=off,class+path=off:stderr" "${JVM_FLAGS[@]}")
 }
 

@@ -32,6 +32,12 @@ public final class Xattrs {
      */
     public static final Name PACK_RULES = Name.of("security.keelfs.pack");
 
+    /**
+     * The snapshot that {@code keelfs import} has copied into a directory. No listing shows it, so
+     * no copy takes it along.
+     */
+    public static final Name IMPORT_STATE = Name.of("user.keelfs.import");
+
     static final Name CAPABILITY = Name.of("security.capability");
 
     private enum Namespace {

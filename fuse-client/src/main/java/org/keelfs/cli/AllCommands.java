@@ -35,6 +35,9 @@ import org.keelfs.cli.people.LogOutCommand;
 import org.keelfs.cli.people.RoleCommand;
 import org.keelfs.cli.people.UserCommand;
 import org.keelfs.cli.people.WhoAmICommand;
+import org.keelfs.cli.transfer.BatchCommand;
+import org.keelfs.cli.transfer.ExportCommand;
+import org.keelfs.cli.transfer.ImportCommand;
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */
@@ -61,6 +64,9 @@ import picocli.CommandLine.Command;
             PutCommand.class,
             GetCommand.class,
             LsCommand.class,
+            ExportCommand.class,
+            ImportCommand.class,
+            BatchCommand.class,
             DuCommand.class,
             QuotaCommand.class,
             PackCommand.class,

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.Owner;
@@ -21,6 +22,7 @@ import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
@@ -164,6 +166,24 @@ public final class VolumeSession implements AutoCloseable {
     /** The user of this command, for calls of the file system. */
     public Call call() {
         return call;
+    }
+
+    /** Makes all changes durable. Throws if a change cannot be saved, or was lost before. */
+    public void sync() {
+        int missing = stack.flush().size() + stack.vfs().finalFlush().lost().size();
+        if (missing > 0) {
+            throw new CliException(
+                    ExitCode.UNSAVED,
+                    "could not save the changes of " + Plural.of(missing, "file"));
+        }
+    }
+
+    /**
+     * A file is about to change. When many files of a directory do, one call gets their WRITE
+     * leases.
+     */
+    public void prefetchForChange(InodeId file) {
+        stack.vfs().prefetcher().beforeChange(call, file);
     }
 
     /** A new packer. The caller closes it. */

@@ -12,14 +12,15 @@ public final class TerminalLine {
     private static final String CLEAR = "\r\033[K";
     private static final int BAR = 20;
 
-    private final boolean shown = isTerminal();
+    private final boolean shown = isTerminal(2);
     private long firstDone;
     private long lastDone;
     private long sinceNs;
 
-    private static boolean isTerminal() {
+    /** Whether this file descriptor of the process is a terminal. */
+    public static boolean isTerminal(int descriptor) {
         try {
-            String file = Path.of("/proc/self/fd/2").toRealPath().toString();
+            String file = Path.of("/proc/self/fd/" + descriptor).toRealPath().toString();
             return file.startsWith("/dev/pts/") || file.startsWith("/dev/tty");
         } catch (IOException e) {
             return false;

@@ -38,7 +38,7 @@ public final class WriteErrors {
         return told;
     }
 
-    synchronized boolean hasUnreported() {
+    public synchronized boolean hasUnreported() {
         return count != told;
     }
 }

@@ -424,6 +424,10 @@ public final class ClientStack implements AutoCloseable {
                 .getFoundList();
     }
 
+    public Vfs vfs() {
+        return vfs;
+    }
+
     public FileSystem fileSystem() {
         return plainNames.above(new AuditedFileSystem(checked, accesses, vfs::in), vfs);
     }

@@ -292,6 +292,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 names.add(stored);
             }
         }
+        names.remove(Xattrs.IMPORT_STATE);
         names.sort(null);
         return names;
     }

@@ -89,4 +89,15 @@ public final class FinalFlush {
         }
         return List.copyOf(unsaved);
     }
+
+    /**
+     * Inodes whose changes were lost, for example with an evicted session. No fsync(2) has reported
+     * the loss.
+     */
+    public List<InodeId> lost() {
+        return states.all().stream()
+                .filter(state -> state.errors.hasUnreported())
+                .map(state -> state.inode)
+                .toList();
+    }
 }

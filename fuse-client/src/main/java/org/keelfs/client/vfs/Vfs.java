@@ -209,6 +209,10 @@ public final class Vfs implements FileSystem {
         }
     }
 
+    public DirectoryPrefetcher prefetcher() {
+        return ahead;
+    }
+
     /** Saves all changes when the mount ends. */
     public FinalFlush finalFlush() {
         return new FinalFlush(writer, data, states, sizes, kernel);

@@ -44,6 +44,7 @@ final class XattrOperations {
         boolean all = call.caller().has(LinuxCapability.SYS_ADMIN);
         return xattrs.keySet().stream()
                 .filter(name -> all || !name.toString().startsWith("trusted."))
+                .filter(name -> !name.equals(Xattrs.IMPORT_STATE))
                 .sorted()
                 .toList();
     }

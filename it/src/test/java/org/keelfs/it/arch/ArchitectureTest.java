@@ -389,6 +389,7 @@ final class ArchitectureTest {
             usesSiblings("cli", "admin", "host", "output");
             usesSiblings("cli", "mount", "admin", "host", "output");
             usesSiblings("cli", "pack", "mount", "admin", "host", "output");
+            usesSiblings("cli", "transfer", "mount", "admin", "host", "output");
             usesSiblings("cli", "cluster", "admin", "host", "output");
         }
     }
@@ -448,7 +449,8 @@ final class ArchitectureTest {
         }
 
         @Test
-        void picocliStaysInTheCommandLine() {
+        void picocliAndTarStayInTheCommandLine() {
+            only("org.apache.commons.compress..", "cli.transfer");
             only("picocli..", "cli..");
         }
     }

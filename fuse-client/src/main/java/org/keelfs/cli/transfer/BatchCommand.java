@@ -1,0 +1,135 @@
+package org.keelfs.cli.transfer;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.model.InodeId;
+import org.keelfs.report.Units;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs batch}. */
+@Command(
+        name = "batch",
+        description = {
+            "Changes many names in few round trips, without a mount. Prints the number of each line, and OK or its errno.",
+            "The lines are: mkdir PATH, create PATH, unlink PATH, rmdir PATH, rename OLD NEW, noreplace OLD NEW, exchange ONE OTHER, link OLD NEW, symlink TARGET NEW. \\xHH stands for any byte."
+        })
+public final class BatchCommand implements Callable<Integer> {
+    /** All lines are read before the first change. This many fit into the heap. */
+    private static final int FILE_BYTES_MAX = 16 << 20;
+
+    /** Changes between two waits for the server's log. Only durable results are printed. */
+    private static final int GROUP_CHANGES = 4096;
+
+    /** After these errors the outcome of a change is unknown. */
+    private static final Set<Errno> UNKNOWN =
+            EnumSet.of(Errno.EIO, Errno.EINTR, Errno.ETIMEDOUT, Errno.ENODEV, Errno.EKEYREJECTED);
+
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(paramLabel = "FILE", description = "One change in each line; - is standard input.")
+    String file = "";
+
+    @Option(names = "--json", description = "Print each result as a line of JSON.")
+    boolean json;
+
+    /**
+     * @param errno 0 for success
+     */
+    record LineResult(int line, int errno, String result) {}
+
+    @Override
+    public Integer call() throws IOException {
+        List<NameChange> changes = read();
+        Function<Object, String> jsonLine = json ? JsonOutput.lines() : null;
+        long failures = 0;
+        try (var session = options.open("(batch)", VolumeTree.SETTINGS)) {
+            var tree = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
+            for (int from = 0; from < changes.size(); from += GROUP_CHANGES) {
+                List<LineResult> results =
+                        changes
+                                .subList(from, Math.min(changes.size(), from + GROUP_CHANGES))
+                                .stream()
+                                .map(change -> apply(change, tree, session))
+                                .toList();
+                session.sync();
+                System.out.println(
+                        results.stream()
+                                .map(
+                                        each ->
+                                                jsonLine != null
+                                                        ? jsonLine.apply(each)
+                                                        : each.line() + " " + each.result())
+                                .collect(Collectors.joining("\n")));
+                failures += results.stream().filter(each -> each.errno() != 0).count();
+            }
+        }
+        if (failures > 0) {
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    "%s of %,d failed".formatted(Plural.of(failures, "change"), changes.size()));
+        }
+        return ExitCode.OK;
+    }
+
+    private static LineResult apply(NameChange change, VolumeTree tree, VolumeSession session) {
+        try {
+            change.apply(tree, session::prefetchForChange);
+            return new LineResult(change.line(), 0, "OK");
+        } catch (FsException e) {
+            if (UNKNOWN.contains(e.errno())) {
+                throw TransferReport.at("line " + change.line(), e);
+            }
+            return new LineResult(change.line(), e.errno().number(), e.errno().name());
+        }
+    }
+
+    private List<NameChange> read() throws IOException {
+        byte[] bytes;
+        try (InputStream in = file.equals("-") ? System.in : Files.newInputStream(Path.of(file))) {
+            bytes = in.readNBytes(FILE_BYTES_MAX + 1);
+        }
+        if (bytes.length > FILE_BYTES_MAX) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    file + " has more than " + Units.bytes(FILE_BYTES_MAX) + "; split it");
+        }
+        var changes = new ArrayList<NameChange>();
+        Iterator<String> lines =
+                EntryPath.raw(bytes)
+                        .lines()
+                        .map(line -> line.replaceFirst("^[ \t]+", ""))
+                        .iterator();
+        for (int number = 1; lines.hasNext(); number++) {
+            String line = lines.next();
+            try {
+                if (!line.isEmpty() && !line.startsWith("#")) {
+                    changes.add(NameChange.parse(number, line));
+                }
+            } catch (IllegalArgumentException e) {
+                throw new CliException(
+                        ExitCode.USAGE, "line %d: %s".formatted(number, e.getMessage()));
+            }
+        }
+        return changes;
+    }
+}

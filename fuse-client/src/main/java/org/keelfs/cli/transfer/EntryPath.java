@@ -1,0 +1,117 @@
+package org.keelfs.cli.transfer;
+
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.StringJoiner;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.model.Name;
+
+/**
+ * A path below the top of a tree. A directory sorts directly before its contents.
+ *
+ * @param raw one char for each byte, because names need not be UTF-8. Empty for the top
+ */
+record EntryPath(String raw) implements Comparable<EntryPath> {
+    static final EntryPath TOP = new EntryPath("");
+
+    /** Reads a path from outside. Refuses each path that could leave the tree. */
+    static EntryPath parse(String raw) {
+        FsException.require(!raw.startsWith("/"), Errno.EINVAL, "the path is absolute");
+        FsException.require(raw.indexOf(0) < 0, Errno.EINVAL, "the path has a NUL");
+        var path = new StringJoiner("/");
+        for (String part : raw.split("/", -1)) {
+            FsException.require(!part.equals(".."), Errno.EINVAL, "the path has '..'");
+            FsException.require(
+                    part.length() <= Name.BYTES_MAX,
+                    Errno.ENAMETOOLONG,
+                    "a name has more than 255 bytes");
+            if (!part.isEmpty() && !part.equals(".")) {
+                path.add(part);
+            }
+        }
+        return new EntryPath(path.toString());
+    }
+
+    static String raw(byte[] bytes) {
+        return new String(bytes, StandardCharsets.ISO_8859_1);
+    }
+
+    static byte[] bytes(String raw) {
+        return raw.getBytes(StandardCharsets.ISO_8859_1);
+    }
+
+    /** Raw bytes as text, for messages. */
+    static String shown(String raw) {
+        return new String(bytes(raw), StandardCharsets.UTF_8);
+    }
+
+    /** One word of printable ASCII. Other bytes become {@code \xHH}. */
+    static String escape(String raw) {
+        var word = new StringBuilder();
+        for (int i = 0; i < raw.length(); i++) {
+            char c = raw.charAt(i);
+            word.append(
+                    c > ' ' && c < 0x7f && c != '\\'
+                            ? String.valueOf(c)
+                            : "\\x" + HexFormat.of().toHexDigits((byte) c));
+        }
+        return word.toString();
+    }
+
+    /**
+     * The reverse of {@link #escape}. Throws an IllegalArgumentException at any other backslash.
+     */
+    static String unescape(String word) {
+        var raw = new StringBuilder();
+        int at = 0;
+        while (at < word.length()) {
+            if (word.charAt(at) != '\\') {
+                raw.append(word.charAt(at++));
+            } else if (word.startsWith("x", at + 1) && at + 4 <= word.length()) {
+                raw.append((char) HexFormat.fromHexDigits(word, at + 2, at + 4));
+                at += 4;
+            } else {
+                throw new IllegalArgumentException("a backslash must begin \\xHH");
+            }
+        }
+        return raw.toString();
+    }
+
+    boolean isTop() {
+        return raw.isEmpty();
+    }
+
+    EntryPath parent() {
+        return new EntryPath(raw.substring(0, Math.max(0, raw.lastIndexOf('/'))));
+    }
+
+    Name name() {
+        return Name.of(bytes(raw.substring(raw.lastIndexOf('/') + 1)));
+    }
+
+    EntryPath child(Name name) {
+        return new EntryPath((isTop() ? "" : raw + "/") + raw(name.bytes()));
+    }
+
+    /** The paths from the first name down to this path. Empty for the top. */
+    List<EntryPath> steps() {
+        var steps = new ArrayList<EntryPath>();
+        for (EntryPath at = this; !at.isTop(); at = at.parent()) {
+            steps.add(at);
+        }
+        return steps.reversed();
+    }
+
+    @Override
+    public int compareTo(EntryPath other) {
+        return raw.replace('/', '\0').compareTo(other.raw.replace('/', '\0'));
+    }
+
+    @Override
+    public String toString() {
+        return isTop() ? "." : shown(raw);
+    }
+}

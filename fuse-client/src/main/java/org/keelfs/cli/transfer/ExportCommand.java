@@ -1,0 +1,43 @@
+package org.keelfs.cli.transfer;
+
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.util.concurrent.Callable;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.TerminalLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs export}. */
+@Command(
+        name = "export",
+        description = "Writes a snapshot to standard output as a tar stream, without a mount.")
+public final class ExportCommand implements Callable<Integer> {
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(paramLabel = "NAME", description = "Name of the snapshot.")
+    String name = "";
+
+    @Override
+    public Integer call() throws IOException {
+        if (TerminalLine.isTerminal(1)) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "standard output is a terminal; send the tar stream to a file or a pipe");
+        }
+        try (var session = options.open("(export)", VolumeTree.SETTINGS);
+                var out = new FileOutputStream(java.io.FileDescriptor.out)) {
+            var export =
+                    new SnapshotExport(
+                            session.fileSystem(),
+                            session.call(),
+                            name,
+                            line -> System.err.println("keelfs export: " + line));
+            export.writeTo(out);
+        }
+        return ExitCode.OK;
+    }
+}

@@ -1,0 +1,69 @@
+package org.keelfs.cli.transfer;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.TerminalLine;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs import}. */
+@Command(
+        name = "import",
+        description =
+                "Copies a tar stream or a local directory into a volume, without a mount. Run it again after an interruption.")
+public final class ImportCommand implements Callable<Integer> {
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(
+            arity = "0..1",
+            paramLabel = "SOURCE",
+            description = "A directory or a tar file; default: -, standard input.")
+    String source = "-";
+
+    @Option(
+            names = "--to",
+            paramLabel = "PATH",
+            description = "Directory in the volume, which is made if need be; default: the root.")
+    String to = "/";
+
+    @Option(
+            names = "--force",
+            description =
+                    "Apply a stream of `export --since` although the directory is not marked as a copy of the older snapshot.")
+    boolean force;
+
+    @Override
+    public Integer call() throws IOException {
+        boolean isInput = source.equals("-");
+        if (isInput && TerminalLine.isTerminal(0)) {
+            throw new CliException(
+                    ExitCode.USAGE, "name a directory or a tar file, or pipe a tar stream in");
+        }
+        Path path = Path.of(source);
+        boolean isDirectory = !isInput && Files.isDirectory(path);
+        try (InputStream in = isInput || isDirectory ? System.in : Files.newInputStream(path);
+                var session = options.open("(import)", VolumeTree.SETTINGS)) {
+            var run =
+                    new TreeImport(
+                            session.fileSystem(),
+                            session.call(),
+                            to,
+                            session::sync,
+                            line -> System.err.println("keelfs import: " + line));
+            if (isDirectory) {
+                run.fromDirectory(path);
+            } else {
+                run.fromStream(in, force);
+            }
+        }
+        return ExitCode.OK;
+    }
+}

@@ -1,0 +1,156 @@
+package org.keelfs.cli.transfer;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.transfer.VolumeTree.PageName;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * One export of a snapshot as a tar stream. A failure leaves the stream without its end mark. Used
+ * by one thread.
+ */
+public final class SnapshotExport {
+    private static final Name SNAPSHOTS = Name.of(".snapshots");
+
+    private final VolumeTree volume;
+    private final String name;
+    private final VolumeTree tree;
+    private final TransferReport report;
+
+    /** A directory that is being listed. */
+    private static final class Level {
+        final EntryPath path;
+        final InodeId inode;
+        final Deque<PageName> page = new ArrayDeque<>();
+        long position;
+
+        Level(EntryPath path, InodeId inode) {
+            this.path = path;
+            this.inode = inode;
+        }
+    }
+
+    private interface Entries {
+        void addTo(ExportWriter writer) throws IOException;
+    }
+
+    /**
+     * @param messages gets a line for each warning, and for each entry that is left out
+     */
+    public SnapshotExport(FileSystem files, Call call, String name, Consumer<String> messages) {
+        this.volume = new VolumeTree(files, call, InodeId.ROOT);
+        this.name = name;
+        this.tree = volume.below(rootOf(name).inode());
+        this.report = new TransferReport(messages);
+    }
+
+    private Attributes rootOf(String snapshot) {
+        Attributes root =
+                snapshot.isEmpty() || snapshot.contains("/") || snapshot.matches("[.]{1,2}")
+                        ? null
+                        : volume.find(EntryPath.TOP.child(SNAPSHOTS).child(Name.of(snapshot)));
+        if (root == null) {
+            throw new CliException(ExitCode.NOT_FOUND, "no snapshot '" + snapshot + "'");
+        }
+        return root;
+    }
+
+    /**
+     * A name can be used again. The birth time of the root tells volumes apart, and its number
+     * their snapshots.
+     */
+    private String idOf(String snapshot) {
+        Attributes root = rootOf(snapshot);
+        return "%s/%x-%x"
+                .formatted(
+                        EntryPath.escape(EntryPath.raw(Name.of(snapshot).bytes())),
+                        root.btimeNs(),
+                        root.inode().value());
+    }
+
+    /** Writes the whole snapshot. */
+    public void writeTo(OutputStream out) throws IOException {
+        write(out, ExportHeader.lines(idOf(name), null, List.of()), this::walk);
+    }
+
+    private void write(OutputStream out, List<String> header, Entries entries) throws IOException {
+        var tar = new TarWriter(out);
+        try (var writer = new ExportWriter(tree, tar, report)) {
+            tar.writeComments(header);
+            entries.addTo(writer);
+            writer.drain();
+            // The directories of a deleted snapshot must not pass as empty ones.
+            FsException.require(
+                    rootOf(name).inode().equals(tree.top()),
+                    Errno.ESTALE,
+                    "the snapshot was deleted meanwhile");
+            tar.writeComments(report.isComplete() ? List.of() : List.of(ExportHeader.INCOMPLETE));
+            tar.finish();
+        } finally {
+            report.end();
+        }
+        report.requireComplete();
+    }
+
+    private void walk(ExportWriter writer) throws IOException {
+        var firstPaths = new HashMap<InodeId, EntryPath>();
+        var levels = new ArrayDeque<>(List.of(new Level(EntryPath.TOP, tree.top())));
+        writer.add(EntryPath.TOP, tree.attributes(tree.top()), null);
+        while (!levels.isEmpty()) {
+            Level level = levels.getFirst();
+            Map.Entry<EntryPath, Attributes> next = next(level);
+            if (next == null) {
+                levels.pop();
+                continue;
+            }
+            EntryPath path = next.getKey();
+            Attributes file = next.getValue();
+            if (file.isDirectory()) {
+                levels.push(new Level(path, file.inode()));
+            }
+            writer.add(
+                    path,
+                    file,
+                    file.isDirectory() || file.linkCount() < 2
+                            ? null
+                            : firstPaths.putIfAbsent(file.inode(), path));
+        }
+    }
+
+    /** Null at the end of the directory, and if the caller may not read it. */
+    private Map.@Nullable Entry<EntryPath, Attributes> next(Level level) {
+        try {
+            if (level.page.isEmpty()) {
+                level.page.addAll(tree.page(level.inode, level.position));
+            }
+            PageName listed = level.page.poll();
+            if (listed == null) {
+                return null;
+            }
+            level.position = listed.position();
+            Attributes file = tree.find(level.inode, listed.name());
+            if (file == null) {
+                throw new FsException(Errno.ESTALE, "the snapshot was deleted meanwhile");
+            }
+            return Map.entry(level.path.child(listed.name()), file);
+        } catch (FsException e) {
+            report.onFailure(level.path, e);
+            return null;
+        }
+    }
+}
