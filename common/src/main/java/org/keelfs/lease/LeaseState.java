@@ -11,7 +11,7 @@ import org.keelfs.model.InodeId;
  *     session has held the lease without a gap while all higher epochs were drawn.
  */
 public record LeaseState(InodeId inode, LeaseMode mode, long generation, long since) {
-    static LeaseState none(InodeId inode) {
+    public static LeaseState none(InodeId inode) {
         return new LeaseState(inode, LeaseMode.NONE, 0, 0);
     }
 }

@@ -8,6 +8,17 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     /** The root directory of a volume. */
     public static final InodeId ROOT = new InodeId(1);
 
+    /** The 19 bits above these have the number of a snapshot. Mounts use the highest bit. */
+    private static final int LIVE_BITS = 44;
+
+    /** The highest number of a live inode. */
+    public static final long LIVE_MAX = (1L << LIVE_BITS) - 1;
+
+    private static final int SNAPSHOT_DIRECTORY = (1 << 19) - 1;
+
+    /** The highest number of a snapshot. */
+    public static final int SNAPSHOT_MAX = SNAPSHOT_DIRECTORY - 1;
+
     @Override
     public InodeId inode() {
         return this;
@@ -32,5 +43,42 @@ public record InodeId(long value) implements Comparable<InodeId>, Leasable {
     @Override
     public String toString() {
         return "i" + Long.toUnsignedString(value);
+    }
+
+    /** The number of the snapshot that has this inode; 0 for a live inode. */
+    public int snapshot() {
+        return (int) (value >>> LIVE_BITS) & SNAPSHOT_DIRECTORY;
+    }
+
+    /**
+     * Whether this is an inode of a snapshot, or the directory of the snapshots. Both are
+     * read-only.
+     */
+    public boolean isOld() {
+        return snapshot() != 0;
+    }
+
+    /** Whether this is {@code .snapshots}. */
+    public boolean isSnapshotDirectory() {
+        return snapshot() == SNAPSHOT_DIRECTORY;
+    }
+
+    /** The number that the inode has or had outside of snapshots. */
+    public InodeId live() {
+        return isOld() ? new InodeId(value & LIVE_MAX) : this;
+    }
+
+    /**
+     * The same inode in a snapshot.
+     *
+     * @param snapshot 1 to {@link #SNAPSHOT_MAX}; 0: the live inode
+     */
+    public InodeId inSnapshot(int snapshot) {
+        return new InodeId((value & LIVE_MAX) | (long) snapshot << LIVE_BITS);
+    }
+
+    /** The number of {@code .snapshots} in this root directory. */
+    public InodeId snapshotDirectory() {
+        return inSnapshot(SNAPSHOT_DIRECTORY);
     }
 }

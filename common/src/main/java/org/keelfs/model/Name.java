@@ -8,6 +8,9 @@ import java.util.Arrays;
  * unsigned. The operations check the length and the special names.
  */
 public final class Name implements Comparable<Name> {
+    /** The directory of the snapshots. Only the root of a volume has it, and does not list it. */
+    public static final Name SNAPSHOTS = of(".snapshots");
+
     /** NAME_MAX of limits.h. */
     public static final int BYTES_MAX = 255;
 

@@ -35,7 +35,7 @@ public final class Chunks {
     /** Puts a new chunk in the position of a packed one, over the same pack. */
     public static void addOver(NamespaceTables tables, PackedChunkRow packed, ChunkRow chunk) {
         add(tables, chunk);
-        Packs.release(tables, packed);
+        release(tables, packed.id());
     }
 
     private static void fill(NamespaceTables tables, InodeId inode, long index, ChunkId id) {
@@ -56,6 +56,15 @@ public final class Chunks {
         }
     }
 
+    /** Adds the reference of a snapshot, just before the live position gives up its own. */
+    public static void retainSaved(NamespaceTables tables, ChunkId id) {
+        if (tables.chunk(id) instanceof ChunkRow row) {
+            tables.putChunk(row.withReferences(row.references() + 1));
+        } else {
+            retain(tables, id);
+        }
+    }
+
     static void dropMapEntry(NamespaceTables tables, InodeId inode, ChunkMapEntry position) {
         tables.deleteChunkAt(inode, position.index());
         release(tables, position.chunk());
@@ -65,7 +74,7 @@ public final class Chunks {
      * Drops one reference. The last one removes the chunk, and its reference to the chunk that it
      * copies.
      */
-    static void release(NamespaceTables tables, ChunkId id) {
+    public static void release(NamespaceTables tables, ChunkId id) {
         ChunkRow found = tables.chunk(id);
         if (found == null && tables.packs().packed(id) instanceof PackedChunkRow packed) {
             Packs.release(tables, packed);

@@ -136,7 +136,9 @@ public record CloneCommand(
 
     @Override
     public void forEachTouched(NamespaceTables tables, Consumer<InodeId> action) {
-        action.accept(source);
+        if (!source.isOld()) {
+            action.accept(source);
+        }
         action.accept(target);
     }
 }

@@ -98,9 +98,18 @@ public final class CommandGate {
         if (refusal != null) {
             return CommandOutcome.failed(refusal);
         }
+        if (changesSnapshot(issued.command())) {
+            return CommandOutcome.failed(Errno.EROFS);
+        }
         return rights.isLimited()
                 ? runLimited(tables, rights, issued.command(), withAllGroups(rights, origin))
                 : issued.command().run(tables, origin);
+    }
+
+    private static boolean changesSnapshot(NamespaceCommand<?> command) {
+        return command instanceof CloneCommand clone
+                ? clone.target().isOld()
+                : named(command).stream().anyMatch(InodeId::isOld);
     }
 
     private static <P> CommandOutcome runLimited(

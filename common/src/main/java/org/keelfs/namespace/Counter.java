@@ -39,5 +39,7 @@ public enum Counter {
     /** After a restore: the replicas of the chunks up to this id have been searched. */
     SEARCHED_CHUNK,
     /** The last chunk id that the restored database had drawn; 0: there was no restore. */
-    RESTORED_CHUNK
+    RESTORED_CHUNK,
+    /** Snapshots of all volumes, also those that are being deleted. */
+    SNAPSHOTS
 }

@@ -30,6 +30,9 @@ public final class SessionPermissions {
 
     public static boolean allows(
             NamespaceTables tables, SessionRights rights, InodeRow row, Use use) {
+        if (use == Use.WRITE && row.id().isOld()) {
+            return false;
+        }
         if (!rights.isLimited()) {
             return true;
         }

@@ -83,6 +83,8 @@ public interface Tables extends NamespaceTables {
     /** Usage sums and quotas. */
     UsageTables usage();
 
+    SnapshotTables snapshots();
+
     List<RevocationRow> revocations();
 
     void putRevocation(RevocationRow row);

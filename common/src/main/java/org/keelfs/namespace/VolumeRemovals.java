@@ -41,6 +41,13 @@ public final class VolumeRemovals {
         if (row == null || (row.removedInodes() == 0 && isInUse(tables, volume))) {
             return row == null;
         }
+        List<SnapshotRow> snapshots = tables.snapshots().of(volume);
+        if (!snapshots.isEmpty()) {
+            snapshots.forEach(each -> tables.snapshots().beginDeletion(each, 0));
+            boolean _ =
+                    tables.snapshots().deleteStep(volume, snapshots.getFirst().number(), rowsMax);
+            return false;
+        }
         if (tables.inode(row.volume().root()) == null) {
             removed.finish(volume, rowsMax);
             return removed.get(volume) == null;

@@ -56,7 +56,8 @@ public interface RpcAuthority {
                         case OPEN_PACK, BEGIN_PACK, COMMIT_PACK -> role.opensSessions();
                         case ROOM, QUOTA_TURN -> role.opensSessions();
                         case SET_QUOTA, LIST_QUOTAS -> role == Role.ADMIN;
-                        case QUOTA_NOTICE -> false;
+                        case SNAPSHOT, LIST_SNAPSHOTS -> role == Role.ADMIN || role.opensSessions();
+                        case QUOTA_NOTICE, SYNC_MOUNT, YIELD -> false;
                         case FIND_LEADER -> true;
                         case INSPECT_CHUNKS, LIST_CHUNKS -> false;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;

@@ -123,6 +123,14 @@ public enum RpcMethod {
     INSPECT_CHUNKS(240),
     /** Metadata server to node: ListChunksRequest, ListChunksReply. */
     LIST_CHUNKS(241),
+    /** SnapshotRequest, SnapshotReply. */
+    SNAPSHOT(250),
+    /** ListSnapshotsRequest, ListSnapshotsReply. */
+    LIST_SNAPSHOTS(251),
+    /** Metadata server to client, on the client's connection: SyncMountRequest, SyncMountReply. */
+    SYNC_MOUNT(252),
+    /** Metadata server to client, on the client's connection: YieldRequest, YieldReply. */
+    YIELD(253),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

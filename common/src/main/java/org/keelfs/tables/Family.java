@@ -18,9 +18,19 @@ public enum Family {
     REMOVAL,
     LINK,
     AUDIT,
-    PACK;
+    PACK,
+    PAST,
+    LAYER;
 
     public byte[] columnFamilyName() {
         return name().toLowerCase(java.util.Locale.ROOT).getBytes(StandardCharsets.US_ASCII);
+    }
+
+    /** Whether snapshots keep old rows of this family. Its keys begin with an inode number. */
+    boolean isSaved() {
+        return switch (this) {
+            case INODE, ENTRY, POSITION, XATTR, MAP, REMOVAL, LINK -> true;
+            default -> false;
+        };
     }
 }

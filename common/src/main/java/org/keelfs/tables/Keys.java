@@ -23,6 +23,7 @@ import org.keelfs.base.Invariant;
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
  * PACK 1 pack:8, 2 chunk:8, 3 fragment:8, 4 volume:4 fingerprint:32, 5
+ * CLUSTER 80 volume:4 number:4, 81 volume:4                 PAST and LAYER: see PastRows
  * </pre>
  */
 final class Keys {
@@ -59,6 +60,9 @@ final class Keys {
     static final byte QUOTA = 66;
     static final byte CARRY = 67;
     static final byte SESSIONS_MAX = 68;
+
+    static final byte SNAPSHOT = 80;
+    static final byte LAYERS = 81;
 
     private Keys() {}
 

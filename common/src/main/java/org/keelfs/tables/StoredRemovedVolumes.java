@@ -24,7 +24,7 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
      * deletion.
      */
     private static final byte[] BY_ID = {
-        Keys.QUOTA, Keys.CARRY, Keys.USAGE, Keys.SESSIONS_MAX, Keys.REMOVED_VOLUME
+        Keys.QUOTA, Keys.CARRY, Keys.USAGE, Keys.SESSIONS_MAX, Keys.LAYERS, Keys.REMOVED_VOLUME
     };
 
     private static final byte[] ALL = {Keys.REMOVED_VOLUME};

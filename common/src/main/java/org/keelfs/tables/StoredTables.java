@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -28,6 +30,7 @@ import org.keelfs.namespace.RemovedVolumeRow;
 import org.keelfs.namespace.RemovedVolumeTables;
 import org.keelfs.namespace.RevocationRow;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.SnapshotTables;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.UsageTables;
 import org.keelfs.namespace.VolumeRow;
@@ -41,10 +44,10 @@ public final class StoredTables implements Tables {
     private static final byte[] ALL = {};
     private static final byte[] PRESENT = {};
 
-    private final KeySpace keys;
+    private final LayeredKeys keys;
 
     public StoredTables(KeySpace keys) {
-        this.keys = keys;
+        this.keys = new LayeredKeys(keys);
     }
 
     /** Applies a command as one record: the command, and then the changes of the usage sums. */
@@ -61,7 +64,7 @@ public final class StoredTables implements Tables {
 
     @Override
     public long heldBytes() {
-        return keys instanceof Overlay changes ? changes.heldBytes() : 0;
+        return keys.base() instanceof Overlay changes ? changes.heldBytes() : 0;
     }
 
     @Override
@@ -87,8 +90,8 @@ public final class StoredTables implements Tables {
 
     @Override
     public void deleteInode(InodeId id) {
-        keys.delete(Family.INODE, Keys.of(id.value()));
         new StoredLinks(keys).removeLast(id);
+        keys.delete(Family.INODE, Keys.of(id.value()));
     }
 
     @Override
@@ -110,7 +113,9 @@ public final class StoredTables implements Tables {
     @Override
     public @Nullable EntryRow entryAt(InodeId directory, long position) {
         byte[] value = keys.get(Family.POSITION, Keys.of(directory.value(), position));
-        return value == null ? null : RowMessages.entryByPosition(position, value);
+        return value == null
+                ? OldRows.hiddenEntry(directory, position)
+                : RowMessages.entryByPosition(position, value);
     }
 
     @Override
@@ -439,6 +444,11 @@ public final class StoredTables implements Tables {
     }
 
     @Override
+    public SnapshotTables snapshots() {
+        return new StoredSnapshots(keys, this);
+    }
+
+    @Override
     public UsageTables usage() {
         return new StoredUsage(keys);
     }
@@ -466,6 +476,10 @@ public final class StoredTables implements Tables {
 
     @Override
     public void putCounter(Counter counter, long value) {
+        FsException.require(
+                counter != Counter.INODE || value <= InodeId.LIVE_MAX,
+                Errno.ENOSPC,
+                "the cluster has used all inode numbers");
         keys.put(Family.CLUSTER, Keys.counter(counter.ordinal()), Keys.of(value));
     }
 

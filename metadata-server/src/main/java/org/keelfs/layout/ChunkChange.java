@@ -85,8 +85,16 @@ public sealed interface ChunkChange {
             InodeRow file = tables.inode(inode);
             ChunkRow origin = tables.chunk(frozen);
             boolean there = frozen.equals(tables.chunkAt(inode, index));
-            if (file == null || origin == null || !there || !origin.isFrozen()) {
+            if (file == null || origin == null || !there) {
                 return null;
+            }
+            if (!origin.isFrozen()) {
+                if (!origin.isFreezable() || !tables.snapshots().shares(inode, index)) {
+                    return null;
+                }
+                // The second reference is the snapshot's. It comes when the position is saved.
+                origin = origin.frozen();
+                tables.putChunk(origin.withReferences(1));
             }
             ChunkId id = new ChunkId(tables.draw(Counter.CHUNK));
             ChunkRow row = origin.copy(id, inode, index, created, epoch, writer);
@@ -142,7 +150,7 @@ public sealed interface ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
             ChunkRow known = inEpoch(tables, chunk, inode, index, expectedEpoch);
-            if (known == null || (known.isFrozen() && writer != 0)) {
+            if (known == null || (writer != 0 && isFrozen(tables, known, inode, index))) {
                 return null;
             }
             ChunkRow row = writer == 0 ? known : known.movedTo(inode, index);
@@ -170,7 +178,7 @@ public sealed interface ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
             ChunkRow known = inEpoch(tables, chunk, inode, index, epoch);
-            if (known == null || !known.isFreezable() || known.isFrozen()) {
+            if (known == null || !known.isFreezable() || isFrozen(tables, known, inode, index)) {
                 return null;
             }
             ChunkRow row = known.movedTo(inode, index).takenOver(writer);
@@ -395,6 +403,10 @@ public sealed interface ChunkChange {
         // A chunk that a removal has taken from its position still exists for a while.
         boolean there = chunk.equals(tables.chunkAt(inode, index));
         return row != null && there && row.epoch() == epoch ? row : null;
+    }
+
+    private static boolean isFrozen(Tables tables, ChunkRow row, InodeId inode, long index) {
+        return row.isFrozen() || tables.snapshots().shares(inode, index);
     }
 
     /**

@@ -31,6 +31,9 @@ public class ChunkRequest {
 
     int attempts;
 
+    /** Chunks in a fresh epoch of readers, which nodes seal before they are copied. */
+    final List<ChunkAnswer> unsettled = new ArrayList<>();
+
     /** Files that need a recall before a SHARED epoch is drawn. */
     final Set<InodeId> toRecall = new LinkedHashSet<>();
 
@@ -42,8 +45,14 @@ public class ChunkRequest {
      *
      * @param hint for the seal of a fresh epoch
      * @param before for a writer that takes an epoch over
+     * @param settles the change draws an epoch that a node seals, and is no answer yet
      */
-    record Pending(ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before) {}
+    record Pending(
+            ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before, boolean settles) {
+        Pending(ChunkChange change, @Nullable Hint hint, @Nullable WholeChunk before) {
+            this(change, hint, before, false);
+        }
+    }
 
     /** A request of a session with the role root. */
     public ChunkRequest(SessionId session, int volume, List<ChunkWant> wants) {
@@ -98,5 +107,16 @@ public class ChunkRequest {
             all.add(answer);
         }
         return all;
+    }
+
+    /** The chunks that the driver must have sealed by nodes now, and record OPEN. */
+    public final List<ChunkAnswer> unsettled() {
+        return List.copyOf(unsettled);
+    }
+
+    /** The seals of {@link #unsettled} have ended. After a failure the session has to ask again. */
+    public final void onSettled(boolean succeeded) {
+        unsettled.clear();
+        attempts = succeeded ? attempts : LayoutTable.ATTEMPTS_MAX;
     }
 }

@@ -8,6 +8,11 @@ public enum LayoutDecision {
     CREATE,
     /** Copy the frozen chunk. The session seals the copy in a fresh epoch. */
     COPY,
+    /**
+     * A snapshot shares the chunk, and its last writer has not handed it over. A node seals it for
+     * readers first.
+     */
+    SETTLE,
     /** The chunk has no replicas: the session reads its pack. */
     PACKED,
     /** Create an empty chunk over the pack of a packed one. The session seals it. */

@@ -45,13 +45,20 @@ public class LayoutRules {
      * @param lease the session's lease on the file
      * @param before what the last writer handed over, or null
      * @param lastEviction last epoch that was drawn before the last eviction of a session
+     * @param inSnapshot whether the position belongs to a snapshot, or is shared with one
      */
     public record Ask(
             SessionId session,
             LeaseState lease,
             ChunkWant want,
             @Nullable WholeChunk before,
-            long lastEviction) {
+            long lastEviction,
+            boolean inSnapshot) {
+        /** Whether another file or a snapshot has the chunk too. */
+        boolean isFrozen(ChunkRow row) {
+            return inSnapshot || row.isFrozen();
+        }
+
         boolean changes() {
             return want.use() == Use.CHANGE || want.write();
         }
@@ -67,7 +74,7 @@ public class LayoutRules {
 
     /** Whether the session gets a read-only layout, even if it holds WRITE. */
     static boolean asReader(ChunkRow row, Ask ask) {
-        return (row.isFrozen() && !ask.changes())
+        return (ask.isFrozen(row) && !ask.changes())
                 || ask.want().use() == Use.FREEZE
                 || ask.want().use() == Use.READ_ONLY;
     }
@@ -94,8 +101,10 @@ public class LayoutRules {
         if (row == null) {
             return ask.want().write() ? LayoutDecision.CREATE : LayoutDecision.ABSENT;
         }
-        if (row.isFrozen() && ask.changes() && ask.isWriter()) {
-            return LayoutDecision.COPY;
+        if (ask.isFrozen(row) && ask.changes() && ask.isWriter()) {
+            return isSettled(row)
+                    ? LayoutDecision.COPY
+                    : settle(row, ask, sealing, sealerLives, nowNs);
         }
         boolean current = ask.want().knownEpoch() == row.epoch();
         if (ask.want().newEpoch() && (current || ask.want().knownEpoch() == 0)) {
@@ -129,10 +138,10 @@ public class LayoutRules {
     /**
      * Whether the next writer needs a fresh epoch after this answer. The capability of a limited
      * session must read no later bytes. The commit of a pack relies on the epoch that its packer
-     * has read.
+     * has read. The reader of a snapshot keeps its layout after the deletion of the snapshot.
      */
     protected boolean endsWrites(Ask ask, SessionRights rights) {
-        return rights.isLimited() || ask.want().use() == Use.FREEZE;
+        return rights.isLimited() || ask.want().use() == Use.FREEZE || ask.want().inode().isOld();
     }
 
     /** Decides for a packed chunk. It has no epochs, and is frozen for ever. */
@@ -160,7 +169,10 @@ public class LayoutRules {
             return ask.want().write() ? LayoutDecision.CREATE : LayoutDecision.ABSENT;
         }
         boolean ended = ask.want().newEpoch() && ask.want().knownEpoch() == row.epoch();
-        if (row.isFrozen()) {
+        if (ask.isFrozen(row) && !isSettled(row)) {
+            return settle(row, ask, sealing, sealerLives, nowNs);
+        }
+        if (ask.isFrozen(row)) {
             return ask.changes() || ended || !row.opened()
                     ? LayoutDecision.COPY
                     : LayoutDecision.GO_ON;
@@ -171,6 +183,20 @@ public class LayoutRules {
         return row.opened()
                 ? LayoutDecision.GO_ON
                 : whileSealing(row, ask, sealing, sealerLives, nowNs);
+    }
+
+    /** Whether the contents of a chunk are decided, so that it may be copied. */
+    protected boolean isSettled(ChunkRow row) {
+        return row.isFrozen() || (row.isFreezable() && !row.exposed());
+    }
+
+    private LayoutDecision settle(
+            ChunkRow row, Ask ask, @Nullable Sealing sealing, boolean sealerLives, long nowNs) {
+        boolean waits =
+                !row.opened()
+                        && row.lastWriter() == 0
+                        && isSealedByAnother(row, ask, sealing, sealerLives, nowNs);
+        return waits ? LayoutDecision.WAIT : LayoutDecision.SETTLE;
     }
 
     private boolean isSealedByAnother(

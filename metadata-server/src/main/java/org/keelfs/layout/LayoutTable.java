@@ -1,6 +1,7 @@
 package org.keelfs.layout;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -54,7 +55,10 @@ public final class LayoutTable<R extends ChunkRequest> {
      * sealer is not known here yet: another session would take the epoch for one that nobody seals, and end it. */
 
     /** Times that a chunk is decided anew because another request changed it in between. */
-    private static final int ATTEMPTS_MAX = 4;
+    static final int ATTEMPTS_MAX = 4;
+
+    /** The sealer of an epoch that the server has a node seal. No session has this number. */
+    private static final SessionId SERVER = new SessionId(0);
 
     /** Seals that never ended are forgotten after this. The next asker draws a fresh epoch. */
     private static final long SEALING_KEPT_NS = 600_000_000_000L;
@@ -83,6 +87,12 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Requests for a closed position, or for a chunk whose set is about to change. */
     private List<R> behind = new ArrayList<>();
 
+    /** Volumes of which a snapshot is being made. Their requests wait. */
+    private final Set<Integer> held = new LinkedHashSet<>();
+
+    /** Sessions that may have a writer's layout, since their last YIELD. */
+    private final Set<SessionId> writers = new LinkedHashSet<>();
+
     /** Chooses nodes for a new chunk. */
     public interface Placer {
         /** Throws {@link FsException} when there are too few nodes; EAGAIN: ask again. */
@@ -97,6 +107,11 @@ public final class LayoutTable<R extends ChunkRequest> {
         RECORD,
         /** Have its needs met, call {@link ChunkRequest#onRecalled}, and decide again. */
         RECALL,
+        /**
+         * Have nodes seal its unsettled chunks, call {@link ChunkRequest#onSettled}, and decide
+         * again.
+         */
+        SETTLE,
         /** The request waits. A later call of the table returns it. */
         WAIT
     }
@@ -118,7 +133,11 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Decides a new request, or one that an input returned. */
     public Next decide(R request, Tables tables, long nowNs) {
         Invariant.check(request.pending.isEmpty(), "a request is decided after it was recorded");
-        if (request.wants.stream().anyMatch(want -> waits(want, tables))) {
+        if (!request.unsettled.isEmpty()) {
+            return Next.SETTLE;
+        }
+        if (held.contains(request.volume)
+                || request.wants.stream().anyMatch(want -> waits(want, tables))) {
             behind.add(request);
             return Next.WAIT;
         }
@@ -164,7 +183,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
-        want = request.rights.isLimited() ? allowed(request, want, inode, tables) : want;
+        want = allowed(request, want, inode, tables);
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
         }
@@ -191,7 +210,11 @@ public final class LayoutTable<R extends ChunkRequest> {
                         lease,
                         want,
                         id == null ? null : handedOver.get(id),
-                        leases.lastEviction());
+                        leases.lastEviction(),
+                        row != null && tables.snapshots().shares(want.inode(), want.index()));
+        if (ask.isWriter() || ask.isShared()) {
+            writers.add(request.session);
+        }
         boolean sealerLives = row != null && sealing != null && lives(row, sealing);
         PackedChunkRow packed = id == null || row != null ? null : tables.packs().packed(id);
         LayoutDecision decision =
@@ -229,11 +252,20 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    /**
-     * The want of a session below the role root, as far as its rights go. Throws if they forbid it.
-     */
+    /** The want of a session, as far as its rights go. Throws if they forbid it. */
     private ChunkWant allowed(R request, ChunkWant want, @Nullable InodeRow inode, Tables tables) {
         SessionRights rights = request.rights;
+        if (want.inode().isOld()) {
+            FsException.require(
+                    !want.write()
+                            && want.use() != ChunkWant.Use.CHANGE
+                            && want.use() != ChunkWant.Use.SHARED,
+                    Errno.EROFS,
+                    "a snapshot is read-only");
+        }
+        if (!rights.isLimited()) {
+            return want;
+        }
         if (inode == null) {
             FsException.require(
                     rights.role() == VolumeRole.WRITER, Errno.EROFS, "a reader creates no file");
@@ -293,6 +325,14 @@ public final class LayoutTable<R extends ChunkRequest> {
             case FRESH -> later(request, i, draw(want, row, writer));
             case TAKE_OVER -> later(request, i, takeOver(want, row, writer));
             case COPY -> later(request, i, copy(want, row, writer));
+            case SETTLE ->
+                    request.attempts < ATTEMPTS_MAX
+                            ? later(
+                                    request,
+                                    i,
+                                    new Pending(
+                                            draw(want, row, 0).change(), row.hint(), null, true))
+                            : ChunkAnswer.refused(Errno.EAGAIN);
             case WAIT -> ChunkAnswer.refused(Errno.EAGAIN);
             default -> ChunkAnswer.refused(Errno.ENOLCK);
         };
@@ -313,6 +353,9 @@ public final class LayoutTable<R extends ChunkRequest> {
     }
 
     private boolean lives(ChunkRow row, Sealing sealing) {
+        if (sealing.sealer().equals(SERVER)) {
+            return true;
+        }
         return leases.isOpen(sealing.sealer())
                 && (row.isShared()
                         || leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE);
@@ -380,9 +423,14 @@ public final class LayoutTable<R extends ChunkRequest> {
                 Hint hint = entry.getValue().hint();
                 InodeId inode = request.wants.get(i).inode();
                 if (!row.opened()) {
-                    var sealing = new Sealing(row.epoch(), request.session, inode, nowNs, hint);
+                    SessionId sealer = entry.getValue().settles() ? SERVER : request.session;
+                    var sealing = new Sealing(row.epoch(), sealer, inode, nowNs, hint);
                     sealings.remove(row.id());
                     sealings.put(row.id(), sealing);
+                }
+                if (entry.getValue().settles()) {
+                    request.unsettled.add(ChunkAnswer.of(row, hint));
+                    continue;
                 }
                 WholeChunk before = entry.getValue().before();
                 request.answers[i] =
@@ -436,6 +484,37 @@ public final class LayoutTable<R extends ChunkRequest> {
         return takeBehind();
     }
 
+    /** A snapshot of the volume is being made. Its requests wait until {@link #release}. */
+    public void hold(int volume) {
+        held.add(volume);
+    }
+
+    /**
+     * The snapshot is recorded, or has failed.
+     *
+     * @param yielded sessions that have answered YIELD during the hold
+     * @return requests to be decided now
+     */
+    public List<R> release(int volume, Collection<SessionId> yielded) {
+        held.remove(volume);
+        yielded.forEach(writers::remove);
+        return takeBehind();
+    }
+
+    /** The session may have a writer's layout from an earlier term of the server. */
+    public void onRecovered(SessionId session) {
+        writers.add(session);
+    }
+
+    /**
+     * Whether a snapshot needs the session's answers. It may have dirty bytes, or a writer's
+     * layout.
+     */
+    public boolean mayWrite(SessionId session) {
+        return leases.isOpen(session)
+                && (writers.contains(session) || !leases.writable(session, 1).isEmpty());
+    }
+
     private List<R> takeBehind() {
         List<R> ready = behind;
         behind = new ArrayList<>();
@@ -458,6 +537,7 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     /** Time passed. */
     public void onTick(long nowNs) {
+        writers.removeIf(session -> !leases.isOpen(session));
         sealings.values().removeIf(sealing -> nowNs - sealing.sinceNs() > SEALING_KEPT_NS);
     }
 }

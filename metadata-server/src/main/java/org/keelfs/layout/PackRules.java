@@ -76,9 +76,11 @@ public class PackRules {
                 throw new FsException(Errno.EAGAIN, "the chunk was written or moved");
             }
             FsException.require(
-                    !rights.isLimited() || !row.isFrozen(),
+                    !rights.isLimited()
+                            || !(row.isFrozen()
+                                    || tables.snapshots().shares(at.inode(), at.index())),
                     Errno.EPERM,
-                    "only the role root packs a chunk that other files share");
+                    "only the role root packs a chunk that other files or snapshots share");
         }
     }
 

@@ -69,6 +69,9 @@ import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.snapshot.SnapshotDeletions;
+import org.keelfs.metadata.snapshot.SnapshotMaker;
+import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
@@ -282,7 +285,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var sessionService =
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours, gate);
-        RpcRoutes routes = auditRoutes(base);
+        var maker = new SnapshotMaker(context, sessions, table, layouts);
+        RpcRoutes routes = longReads(base, context, maker);
         new MountService(log, gate, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
@@ -291,22 +295,25 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         new QuotaService(context, gate, sessionService, sessions).addTo(routes);
         new PackService(gate, sessionService, packing).addTo(routes);
         new NodeOrders(context, nodes, census, probes, healer).addTo(routes);
-        cluster.addTo(routes);
-        fsck.addTo(routes);
-        certificates.addTo(routes);
-        people.addTo(routes);
+        Stream.<Consumer<RpcRoutes>>of(
+                        cluster::addTo, fsck::addTo, certificates::addTo, people::addTo)
+                .forEach(service -> service.accept(routes));
         volumes(base, context, leases).addTo(routes);
         opened(BackupParts.service(config, log, group)).addTo(routes);
         return new MetadataService(base.executor(), routes, leases, marks, arrival);
     }
 
-    private RpcRoutes auditRoutes(Base base) {
+    /** The services that need threads for long reads. */
+    private RpcRoutes longReads(Base base, ServiceContext context, SnapshotMaker maker) {
         ExecutorService readers = ServerMonitoring.threads("keelfs-audit-");
         opened(readers::shutdownNow);
         startTicks(base, audit::tick);
         var routes = new RpcRoutes();
         new AuditService(base.log(), audit, readers).addTo(routes);
         new QuotaLists(base.log(), readers).addTo(routes);
+        var deletions = new SnapshotDeletions(context);
+        startTicks(base, deletions::tick);
+        new SnapshotService(context, maker, deletions, readers).addTo(routes);
         return routes;
     }
 

@@ -52,7 +52,7 @@ class LayoutRulesTest {
             SessionId session, LeaseState lease, boolean write, long knownEpoch, boolean newEpoch) {
         var use = write ? Use.CHANGE : Use.READ;
         var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, use);
-        return new LayoutRules.Ask(session, lease, want, null, 0);
+        return new LayoutRules.Ask(session, lease, want, null, 0, false);
     }
 
     private static LayoutDecision decide(@Nullable ChunkRow row, LayoutRules.Ask ask) {
@@ -76,7 +76,8 @@ class LayoutRulesTest {
             var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, Use.READ);
             var lease = new LeaseState(FILE, mode, 7, EPOCH + 5);
             return decide(
-                    chunk(0, true), new LayoutRules.Ask(A, lease, want, before, lastEviction));
+                    chunk(0, true),
+                    new LayoutRules.Ask(A, lease, want, before, lastEviction, false));
         }
 
         @Test
@@ -107,7 +108,8 @@ class LayoutRulesTest {
 
         private static LayoutRules.Ask ask(LeaseMode mode, boolean write, Use use) {
             var want = new ChunkWant(FILE, 0, write, new byte[0], 0, false, use);
-            return new LayoutRules.Ask(A, new LeaseState(FILE, mode, 7, BEFORE), want, null, 0);
+            return new LayoutRules.Ask(
+                    A, new LeaseState(FILE, mode, 7, BEFORE), want, null, 0, false);
         }
 
         @Test
@@ -156,7 +158,7 @@ class LayoutRulesTest {
                 SessionId session, boolean write, long knownEpoch, boolean newEpoch) {
             var want = new ChunkWant(FILE, 0, write, new byte[0], knownEpoch, newEpoch, Use.SHARED);
             var none = new LeaseState(FILE, LeaseMode.NONE, 0, 0);
-            return new LayoutRules.Ask(session, none, want, null, 0);
+            return new LayoutRules.Ask(session, none, want, null, 0, false);
         }
 
         private static LayoutDecision whileBSeals(LayoutRules.Ask ask, boolean lives, long ageNs) {

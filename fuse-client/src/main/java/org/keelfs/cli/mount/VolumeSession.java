@@ -19,6 +19,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -157,6 +158,10 @@ public final class VolumeSession implements AutoCloseable {
 
     public VolumeFiles files() {
         return files;
+    }
+
+    public VolumeSnapshots snapshots() {
+        return stack.snapshots();
     }
 
     public FileSystem fileSystem() {

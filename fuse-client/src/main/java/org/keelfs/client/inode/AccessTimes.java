@@ -68,6 +68,7 @@ public final class AccessTimes {
     public boolean isDue(Attributes seen, int flags) {
         boolean asked = (flags & OpenFlags.NO_ATIME) == 0;
         return asked
+                && !seen.inode().isOld()
                 && rule.notes(seen)
                 && !InodeFlags.keepsNoAccessTime(seen)
                 && (seen.atimeNs() <= seen.mtimeNs()

@@ -25,7 +25,7 @@ import org.keelfs.model.Name;
  */
 public final class MovedFiles {
     /** Marks a second nodeid of a file. No inode number has this bit. */
-    private static final long ALIAS = 1L << 62;
+    private static final long ALIAS = 1L << 63;
 
     /** Inodes with the same remainder share a slot. */
     private static final int SLOTS = 1 << 16;

@@ -540,6 +540,7 @@ public final class MetadataSession implements AutoCloseable {
             case RECALL -> onRecall(request);
             case QUOTA_NOTICE -> blocking.execute(() -> news.onQuotaNotice(request));
             case DIAGNOSE -> blocking.execute(() -> request.reply(listener.diagnose()));
+            case SYNC_MOUNT, YIELD -> listener.onSnapshotStep(request);
             case LOCK_NOTICE -> {
                 LockNoticeRequest notice = request.decode(LockNoticeRequest.parser());
                 if (isCurrent(notice.getSession())) {

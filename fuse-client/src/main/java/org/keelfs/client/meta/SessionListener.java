@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import java.util.List;
+import org.keelfs.rpc.RpcRequest;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -35,6 +36,9 @@ public interface SessionListener {
      * messages; must not wait.
      */
     void onRecalls(List<Recall> recalls);
+
+    /** Answers SYNC_MOUNT or YIELD. Called on the event loop; must not wait. */
+    void onSnapshotStep(RpcRequest request);
 
     /** News about file locks. Called on a virtual thread of its own. */
     void onLockNotice(LockNoticeRequest notice);

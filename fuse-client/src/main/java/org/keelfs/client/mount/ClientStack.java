@@ -1,8 +1,6 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -46,7 +44,6 @@ import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.vfs.Vfs;
-import org.keelfs.config.SecretFile;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateKeeper;
@@ -60,6 +57,7 @@ import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
+import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.Role;
@@ -94,8 +92,6 @@ public final class ClientStack implements AutoCloseable {
 
     /** Shutting down gives up after this time without progress. {@code down} relies on it. */
     private static final int STUCK_S = 30;
-
-    private static final int PASSWORD_BYTES_MAX = 4096;
 
     /** Pause between probes of nodes that do not answer. */
     private static final int PROBE_S = 3;
@@ -154,7 +150,7 @@ public final class ClientStack implements AutoCloseable {
             throws IOException {
         this.config = config;
         this.closers = closers;
-        byte[] password = readPassword(config.passwordFile());
+        byte[] password = KeyKeeper.readPassword(config.passwordFile());
         this.identity = MountIdentity.take(config.stateDir());
         closers.push(identity::close);
         closers.push(blocking::shutdownNow);
@@ -294,19 +290,6 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private static byte[] readPassword(Path file) {
-        try {
-            SecretFile.requirePrivate(file);
-            if (Files.size(file) > PASSWORD_BYTES_MAX) {
-                throw new FsException(Errno.EINVAL, file + " is too large for a password file");
-            }
-            String first = Files.readString(file).lines().findFirst().orElse("");
-            return first.getBytes(java.nio.charset.StandardCharsets.UTF_8);
-        } catch (IOException e) {
-            throw new FsException(Errno.ENOENT, "password file " + file + " cannot be read");
-        }
-    }
-
     private NodeConnections newNodeConnections(QuorumConfig quorum) {
         return new NodeConnections(
                 (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
@@ -408,6 +391,10 @@ public final class ClientStack implements AutoCloseable {
                 blockParts.io(), keeper.keys(), vfs.packed(), new SessionPacks(session), blocking);
     }
 
+    public VolumeSnapshots snapshots() {
+        return new VolumeSnapshots(session);
+    }
+
     /** {@link CheckedFileSystem#mayWrite}. */
     public boolean mayWrite(Call call, InodeId inode) {
         return checked.mayWrite(call, inode);
@@ -482,6 +469,15 @@ public final class ClientStack implements AutoCloseable {
         }
 
         @Override
+        public void onSnapshotStep(RpcRequest request) {
+            if (serving) {
+                new SnapshotSteps(vfs.finalFlush(), blockParts.io(), blocking).onRequest(request);
+            } else {
+                request.fail(RpcStatus.BUSY, "the mount starts");
+            }
+        }
+
+        @Override
         public void onLockNotice(LockNoticeRequest notice) {
             locks.events().onNotice(notice);
         }
@@ -490,6 +486,8 @@ public final class ClientStack implements AutoCloseable {
         public void onSessionLost() {
             locks.events().onSessionLost();
             if (serving) {
+                // A snapshot waits only for the layouts of open sessions.
+                blockParts.io().yieldEpochs();
                 vfs.onSessionLost();
             }
         }

@@ -1,12 +1,16 @@
 package org.keelfs.client.mount;
 
 import com.google.protobuf.ByteString;
+import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.config.SecretFile;
 import org.keelfs.crypto.Keyring;
 import org.keelfs.crypto.PrivateKeys;
 import org.keelfs.crypto.SlotSecret;
@@ -20,6 +24,8 @@ import org.slf4j.LoggerFactory;
 
 /** Opens the keys of a client's volume, and follows their generations. Thread-safe. */
 final class KeyKeeper {
+    private static final int PASSWORD_BYTES_MAX = 4096;
+
     private static final Logger LOG = LoggerFactory.getLogger(KeyKeeper.class);
 
     private final String volume;
@@ -118,6 +124,20 @@ final class KeyKeeper {
             seen.note(opened);
         } else {
             LOG.warn("The keys of generation {} cannot be opened: all writes fail", generation);
+        }
+    }
+
+    /** The first line of a password file. */
+    static byte[] readPassword(Path file) {
+        try {
+            SecretFile.requirePrivate(file);
+            if (Files.size(file) > PASSWORD_BYTES_MAX) {
+                throw new FsException(Errno.EINVAL, file + " is too large for a password file");
+            }
+            String first = Files.readString(file).lines().findFirst().orElse("");
+            return first.getBytes(StandardCharsets.UTF_8);
+        } catch (IOException e) {
+            throw new FsException(Errno.ENOENT, "password file " + file + " cannot be read");
         }
     }
 }

@@ -12,6 +12,7 @@ import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.client.names.EntryNames;
+import org.keelfs.client.rights.ReadOnlySnapshots;
 import org.keelfs.client.vfs.Vfs;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.metrics.Meters;
@@ -37,7 +38,8 @@ final class PlainNames {
 
     /** The file system that takes plain names. */
     FileSystem above(FileSystem stored, Vfs vfs) {
-        return keys.isPrivate() ? new EncryptedFileSystem(stored, keys, vfs::in) : stored;
+        FileSystem guarded = new ReadOnlySnapshots(stored, vfs::in);
+        return keys.isPrivate() ? new EncryptedFileSystem(guarded, keys, vfs::in) : guarded;
     }
 
     /** The last known path of an inode, or its number. For the user of this host. */

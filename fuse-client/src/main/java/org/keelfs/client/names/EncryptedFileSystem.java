@@ -61,6 +61,10 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
     // ---- names ----
 
     private Name stored(Call call, InodeId parent, Name name) {
+        if (name.equals(Name.SNAPSHOTS)
+                && inodeOf.apply(parent).equals(inodeOf.apply(InodeId.ROOT))) {
+            return name;
+        }
         long cookie = EntryNames.cookieOf(name);
         Name unverified = cookie == 0 ? null : unverifiedAt(call, parent, cookie);
         return unverified != null ? unverified : entries.encrypt(inodeOf.apply(parent), name);
@@ -284,7 +288,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         for (Name stored : inner.listXattrs(call, inode)) {
             Name name =
                     Xattrs.isOfUsers(stored)
-                            ? attributeNames.decrypt(inodeOf.apply(inode), withoutPrefix(stored))
+                            ? attributeNames.decrypt(
+                                    inodeOf.apply(inode).live(), withoutPrefix(stored))
                             : null;
             if (name != null) {
                 names.add(withPrefix(name));
@@ -339,7 +344,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 Xattrs.isOfUsers(name),
                 ofOthers,
                 "a private volume has only user attributes and ACLs");
-        return withPrefix(attributeNames.encrypt(inodeOf.apply(inode), withoutPrefix(name)));
+        return withPrefix(attributeNames.encrypt(inodeOf.apply(inode).live(), withoutPrefix(name)));
     }
 
     private static Name withoutPrefix(Name name) {

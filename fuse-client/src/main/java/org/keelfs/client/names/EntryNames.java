@@ -82,7 +82,8 @@ public final class EntryNames {
     }
 
     /**
-     * The stored form of a name. ".", ".." and the empty name stay as they are.
+     * The stored form of a name. ".", ".." and the empty name stay as they are, and so do the names
+     * of snapshots.
      *
      * @param directory the server's number
      */
@@ -92,20 +93,21 @@ public final class EntryNames {
         if (known != null && known.directory.equals(directory) && known.name.equals(name)) {
             return known.stored;
         }
-        if (name.length() == 0 || isDots(name)) {
+        if (name.length() == 0 || isDots(name) || directory.isSnapshotDirectory()) {
             return name;
         }
         FsException.require(
                 name.length() <= Name.BYTES_MAX, Errno.ENAMETOOLONG, "a name has up to 255 bytes");
         FsException.require(isComponent(name), Errno.EINVAL, "a name has no NUL and no slash");
-        Name stored = cipher.encrypt(directory, name);
+        Name stored = cipher.encrypt(directory.live(), name);
         recent.set(slot, new RecentName(directory, name, stored));
         return stored;
     }
 
     /** The name that programs see. Null if no member has made this entry in this directory. */
     @Nullable Name decrypt(InodeId directory, Name stored) {
-        Name name = cipher.decrypt(directory, stored);
+        Name name =
+                directory.isSnapshotDirectory() ? stored : cipher.decrypt(directory.live(), stored);
         return name != null && isComponent(name) && !isDots(name) ? name : null;
     }
 
@@ -115,6 +117,8 @@ public final class EntryNames {
      * @param directory the server's number
      */
     public Name shown(InodeId directory, Name stored) {
-        return Objects.requireNonNullElse(decrypt(directory, stored), Name.of("?"));
+        return stored.equals(Name.SNAPSHOTS)
+                ? stored
+                : Objects.requireNonNullElse(decrypt(directory, stored), Name.of("?"));
     }
 }

@@ -179,6 +179,11 @@ public final class ChunkIo implements AutoCloseable {
         return opener.rounds();
     }
 
+    /** No write begins any more in an epoch that this mount has, or has asked for. Never waits. */
+    public void yieldEpochs() {
+        opener.shared().yields().incrementAndGet();
+    }
+
     /** The calls for packs. */
     public FragmentIo fragments() {
         return new FragmentIo(opener);

@@ -8,6 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
@@ -95,7 +96,9 @@ final class ChunkOpener {
         this.config = config;
         this.deadlines = new Deadlines(config.operationTimeoutMs(), layouts.progress());
         this.timer = timer;
-        this.shared = new OpenChunk.Shared(layouts, nodes, ticker, config, this::renewInBackground);
+        this.shared =
+                new OpenChunk.Shared(
+                        layouts, nodes, ticker, config, this::renewInBackground, new AtomicLong());
     }
 
     OpenChunk.Shared shared() {
@@ -173,11 +176,12 @@ final class ChunkOpener {
 
     private void askTogether(List<Opening> openings, long ended) {
         List<LayoutWant> wants = openings.stream().map(o -> want(o, ended)).toList();
+        long yields = shared.yields().get();
         CompletableFuture<List<Layout>> answers = layouts.layouts(wants);
         for (int i = 0; i < openings.size(); i++) {
             int index = i;
             Opening opening = openings.get(i);
-            guard(opening, answers.thenAccept(all -> onLayout(opening, all.get(index))));
+            guard(opening, answers.thenAccept(all -> onLayout(opening, all.get(index), yields)));
         }
     }
 
@@ -207,7 +211,7 @@ final class ChunkOpener {
         return want.build();
     }
 
-    private void onLayout(Opening opening, Layout layout) {
+    private void onLayout(Opening opening, Layout layout, long yields) {
         if (layout.getErrno() == Errno.EAGAIN.number()) {
             again(opening, "another session seals it, or too few nodes are alive", 0);
         } else if (layout.getErrno() == Errno.ENOLCK.number() && isLeased(opening)) {
@@ -228,7 +232,7 @@ final class ChunkOpener {
         } else if (layout.getAbsent()) {
             opening.state.opened(opening.result, null);
         } else {
-            onChunk(opening, layout);
+            onChunk(opening, layout, yields);
         }
     }
 
@@ -261,7 +265,7 @@ final class ChunkOpener {
                         });
     }
 
-    private void onChunk(Opening opening, Layout layout) {
+    private void onChunk(Opening opening, Layout layout, long yields) {
         layout.getReplicasList().forEach(shared.nodes()::learn);
         OpenChunk known = opening.state.open();
         // The server decides the mode: the lease may have become WRITE while the answer was on its
@@ -279,7 +283,7 @@ final class ChunkOpener {
             again(opening, "a newer epoch than the layout's is promised", grant.epoch());
             return;
         }
-        var chunk = new OpenChunk(shared, layout, grant);
+        var chunk = new OpenChunk(shared, layout, grant, yields);
         WholeChunk closed = opening.state.takeClosed(grant);
         WholeChunk before = layout.hasBefore() ? RegisterCodec.decode(layout.getBefore()) : closed;
         if (isCreatedHere(opening, layout)) {

@@ -291,7 +291,8 @@ final class ChunkReader {
 
         private void onReopened(ChunkIo.WantAnswer opened) {
             OpenChunk next = chunk.requireSamePack(opened).chunk();
-            if (next != null && next.id().equals(chunk.id())) {
+            // A copy has the key of its origin, and began with its bytes.
+            if (next != null && next.keyId() == chunk.keyId()) {
                 chunk = next;
                 attempt();
             } else {

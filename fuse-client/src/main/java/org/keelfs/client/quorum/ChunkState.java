@@ -132,7 +132,9 @@ final class ChunkState {
         OpenChunk chunk = answer.chunk();
         synchronized (this) {
             // A later opening may have made a chunk here already.
-            if (chunk != null || mine.equals(opening)) {
+            // A reader's answer may also come after the writer's copy of its chunk.
+            boolean isLate = chunk != null && open != null && open.epoch() > chunk.epoch();
+            if (!isLate && (chunk != null || mine.equals(opening))) {
                 open = chunk;
                 bare = chunk == null ? answer : null;
             }

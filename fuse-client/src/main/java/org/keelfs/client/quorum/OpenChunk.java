@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -53,6 +54,7 @@ public class OpenChunk {
     private final long index;
     private final ChunkGrant grant;
     private final long keyId;
+    private final long yieldsBefore;
     private final byte[] wrappedKey;
     private final Map<NodeId, AtomicInteger> onTheirWay = new ConcurrentHashMap<>();
 
@@ -89,15 +91,21 @@ public class OpenChunk {
      * Objects that all chunks of a mount share.
      *
      * @param renewal gets fresh capabilities for a chunk in the background
+     * @param yields counts the times that this mount has given up all epochs in which it writes
      */
     record Shared(
             LayoutSource layouts,
             NodeConnections nodes,
             RoundTicker ticker,
             QuorumConfig config,
-            Consumer<OpenChunk> renewal) {}
+            Consumer<OpenChunk> renewal,
+            AtomicLong yields) {}
 
-    OpenChunk(Shared shared, Layout layout, ChunkGrant grant) {
+    /**
+     * @param yieldsBefore {@link Shared#yields} before the layout was asked for
+     */
+    OpenChunk(Shared shared, Layout layout, ChunkGrant grant, long yieldsBefore) {
+        this.yieldsBefore = yieldsBefore;
         this.shared = shared;
         this.inode = new InodeId(layout.getInode());
         this.index = layout.getChunkIndex();
@@ -171,7 +179,7 @@ public class OpenChunk {
     /** The chunk is used. Capabilities that expire soon are renewed before a node refuses them. */
     void touch() {
         usedNs = System.nanoTime();
-        if (shared.layouts().serverTimeMs() >= renewAtMs) {
+        if (shared.layouts().serverTimeMs() >= renewAtMs && !isYielded()) {
             shared.renewal().accept(this);
         }
     }
@@ -307,7 +315,15 @@ public class OpenChunk {
 
     /** The epoch that ended this one, or 0. */
     synchronized long stale() {
+        if (isYielded()) {
+            endEpoch();
+        }
         return session().stale();
+    }
+
+    /** Whether a snapshot may have the chunk by now. No write must begin then. */
+    private boolean isYielded() {
+        return layout.getWritable() && shared.yields().get() != yieldsBefore;
     }
 
     public final ChunkId id() {

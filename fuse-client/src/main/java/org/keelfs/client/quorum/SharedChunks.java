@@ -82,7 +82,8 @@ final class SharedChunks {
                         of.nodes(),
                         of.ticker(),
                         of.config(),
-                        chunk -> refresh(position(chunk.index())));
+                        chunk -> refresh(position(chunk.index())),
+                        of.yields());
         this.device = device;
         this.newKey = newKey;
         this.workers = workers;
@@ -177,6 +178,7 @@ final class SharedChunks {
         if (writes) {
             want.setWrite(true).setWrappedKey(ByteString.copyFrom(newKey.get()));
         }
+        long yields = parts.yields().get();
         Layout layout;
         try {
             layout = parts.layouts().layouts(List.of(want.build())).get().getFirst();
@@ -205,7 +207,7 @@ final class SharedChunks {
         }
         return layout.getAbsent() || layout.getPacked()
                 ? new WantAnswer(null, layout.getPack())
-                : join(position, layout);
+                : join(position, layout, yields);
     }
 
     private LayoutWant.Builder want(long index) {
@@ -215,9 +217,10 @@ final class SharedChunks {
                 .setShared(true);
     }
 
-    private @Nullable WantAnswer join(SharedPosition position, Layout layout)
+    private @Nullable WantAnswer join(SharedPosition position, Layout layout, long yields)
             throws InterruptedException {
-        var chunk = new OpenChunk(parts, layout, opener.grant(layout, ChunkGrant.Mode.SHARED));
+        var chunk =
+                new OpenChunk(parts, layout, opener.grant(layout, ChunkGrant.Mode.SHARED), yields);
         if (!layout.getOpen() && !seal(position, chunk, layout)) {
             return null;
         }
@@ -227,7 +230,7 @@ final class SharedChunks {
             position.ended = 0;
             var _ = opener.report(chunk);
         }
-        return new WantAnswer(chunk);
+        return chunk.stale() == 0 ? new WantAnswer(chunk) : null;
     }
 
     private boolean seal(SharedPosition position, OpenChunk chunk, Layout layout)

@@ -202,9 +202,12 @@ public final class CheckedFileSystem extends ForwardingFileSystem {
                 fromPageCache);
     }
 
-    /** {@link Vfs#cloneFile}. The clone needs the WRITE lease of the source. */
+    /** {@link Vfs#cloneFile}. The clone needs the WRITE lease of a live source. */
     public void cloneFile(Call call, InodeId source, InodeId target) {
-        vfs.cloneFile(allowed(call, source, Modes.READ | Modes.WRITE), source, target);
+        vfs.cloneFile(
+                allowed(call, source, source.isOld() ? Modes.READ : Modes.READ | Modes.WRITE),
+                source,
+                target);
     }
 
     /** Whether the role, the mode and the ACL let the caller write a file. */

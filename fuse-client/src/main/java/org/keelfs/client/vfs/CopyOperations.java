@@ -211,7 +211,9 @@ final class CopyOperations {
     /** A limited session gets no WRITE lease on a source that it may only read. Returns 0 then. */
     private long cloneIfAllowed(Call call, Range range) {
         try {
-            return reader.isKnownRefused(call, range.source, Modes.WRITE) ? 0 : clone(call, range);
+            return !range.source.isOld() && reader.isKnownRefused(call, range.source, Modes.WRITE)
+                    ? 0
+                    : clone(call, range);
         } catch (FsException e) {
             if (e.errno() != Errno.EACCES) {
                 throw e;
@@ -251,10 +253,10 @@ final class CopyOperations {
 
     /**
      * The source needs WRITE too. Under READ the command would wait behind the requests of other
-     * mounts, which wait for this very lease.
+     * mounts, which wait for this very lease. No command waits for the file of a snapshot.
      */
     private LeaseUse writing(Call call, InodeId inode) {
-        return reader.use(call, inode, LeaseMode.WRITE, false);
+        return reader.use(call, inode, inode.isOld() ? LeaseMode.READ : LeaseMode.WRITE, false);
     }
 
     /** Whole chunks, and the source's last part if it becomes the target's end. Null for none. */

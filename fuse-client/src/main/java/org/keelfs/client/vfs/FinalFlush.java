@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
@@ -15,9 +16,15 @@ import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Saves all changes of a mount that ends, and names the files that could not be saved. */
+/**
+ * Saves all changes of a mount, for its end or for a snapshot, and names the files that could not
+ * be saved.
+ */
 public final class FinalFlush {
     private static final Logger LOG = LoggerFactory.getLogger(FinalFlush.class);
+
+    /** Small files whose layouts one call asks for. */
+    private static final int TOGETHER_MAX = 512;
 
     private final NamespaceWriter writer;
     private final FileData data;
@@ -49,22 +56,46 @@ public final class FinalFlush {
 
     /** Makes everything durable. Tries all files, and then throws the first failure. */
     public void flushAll() {
+        flush(data.dirtyInodes(), states.all().stream().map(state -> state.inode).toList());
+    }
+
+    private void flush(List<InodeId> dirty, Collection<InodeId> owned) {
         List<FsException> failures = new ArrayList<>();
-        for (InodeId inode : data.dirtyInodes()) {
+        for (InodeId inode : dirty) {
             flush(inode, () -> data.flush(inode), failures);
         }
-        List<InodeId> owned = states.all().stream().map(state -> state.inode).toList();
         writeBacks.sendFlushed(owned);
-        for (FileState left : states.all()) {
+        for (InodeId inode : owned) {
             // Another thread has locked the file or is sending its changes, or the server was away.
-            if (left.hasUnsentChange()) {
-                flush(left.inode, () -> writeBacks.send(left.inode), failures);
+            if (states.ifPresent(inode) instanceof FileState left && left.hasUnsentChange()) {
+                flush(inode, () -> writeBacks.send(inode), failures);
             }
         }
         writer.sync();
         if (!failures.isEmpty()) {
             throw failures.getFirst();
         }
+    }
+
+    /**
+     * Makes durable what programs have written so far, like sync(2). Later writes do not hold it
+     * up.
+     */
+    public void sync() {
+        flushMappedPages();
+        List<InodeId> dirty = data.dirtyInodes();
+        Set<InodeId> changed = new LinkedHashSet<>(dirty);
+        states.all().stream()
+                .filter(FileState::hasUnsentChange)
+                .forEach(state -> changed.add(state.inode));
+        for (int from = 0; from < dirty.size(); from += TOGETHER_MAX) {
+            var _ =
+                    data.flushTogether(
+                                    dirty.subList(
+                                            from, Math.min(dirty.size(), from + TOGETHER_MAX)))
+                            .join();
+        }
+        flush(dirty, changed);
     }
 
     private static void flush(InodeId inode, Runnable step, List<FsException> failures) {

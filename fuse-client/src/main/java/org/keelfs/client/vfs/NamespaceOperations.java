@@ -100,6 +100,11 @@ final class NamespaceOperations {
             }
             return new Entry(attributes, 0, reader.validNs(attributes));
         }
+        if (name.equals(Name.SNAPSHOTS)
+                && parent.value() == namespace.session().volume().getRoot()) {
+            cache.sawAt(parent.snapshotDirectory(), parent, name);
+            return entry(parent, name, reader.attributes(call, parent.snapshotDirectory()));
+        }
         delegation.beforeLook(call, parent);
         ahead.beforeLookup(call, parent, name);
         Attributes found = find(call, parent, name);

@@ -257,7 +257,7 @@ final class Recalls implements RecallTarget {
      */
     private void pinIfOpen(InodeId inode) {
         FileState state = states.ifPresent(inode);
-        if (state == null || !state.handles.pinIfOpen()) {
+        if (state == null || inode.isOld() || !state.handles.pinIfOpen()) {
             return;
         }
         var _ = writer.submit(List.of(writer.issuePin(inode, true)));

@@ -380,7 +380,7 @@ public final class Vfs implements FileSystem {
 
     @Override
     public byte[] getXattr(Call call, InodeId inode, Name name) {
-        if (name.equals(MountQuotas.USAGE)) {
+        if (name.equals(MountQuotas.USAGE) && !inode.isOld()) {
             permissions.require(call, inode, Modes.READ);
             return quotas.usage(call, in(inode));
         }

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import java.util.List;
+import org.keelfs.rpc.RpcRequest;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
@@ -42,4 +43,7 @@ public class QuietListener implements SessionListener {
 
     @Override
     public void onServerRestarted(RestartedServer server) {}
+
+    @Override
+    public void onSnapshotStep(RpcRequest request) {}
 }

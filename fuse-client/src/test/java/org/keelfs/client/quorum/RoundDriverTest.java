@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -55,7 +56,8 @@ class RoundDriverTest {
 
         Chunk() {
             super(
-                    new Shared(cluster.layouts(1), nodes, ticker, CONFIG, _ -> {}),
+                    new Shared(
+                            cluster.layouts(1), nodes, ticker, CONFIG, _ -> {}, new AtomicLong()),
                     LAYOUT,
                     new ChunkGrant(
                             new ChunkId(7),
@@ -63,7 +65,8 @@ class RoundDriverTest {
                             new ReplicaSet(NODES),
                             new SectorRun(0, 256),
                             ChunkGrant.Mode.WRITE,
-                            new SessionId(1)));
+                            new SessionId(1)),
+                    0);
             open(ChunkSession.created(grant(), new CounterSource()));
         }
 

@@ -64,6 +64,7 @@ public final class AuditedCalls {
                     RpcMethod.QUOTA_TURN,
                     RpcMethod.BEGIN_PACK,
                     RpcMethod.LIST_QUOTAS,
+                    RpcMethod.LIST_SNAPSHOTS,
                     RpcMethod.LOCK,
                     RpcMethod.EXPLAIN,
                     RpcMethod.STATUS,

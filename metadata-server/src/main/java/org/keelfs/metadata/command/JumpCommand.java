@@ -5,6 +5,7 @@ import java.util.stream.IntStream;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 
 /**
@@ -28,6 +29,9 @@ public record JumpCommand(LogMark mark) implements MetadataCommand<Boolean> {
                     new Jump(Counter.SESSION, 1L << 16),
                     new Jump(Counter.NODE, 64),
                     new Jump(Counter.VOLUME, 64));
+
+    /** File handles of NFS contain the numbers of snapshots. */
+    private static final int SNAPSHOTS_MARGIN = 1_024;
 
     /** A jump from the present counters. No start of a server has the id 0. */
     static JumpCommand withoutMark(Tables tables) {
@@ -66,6 +70,9 @@ public record JumpCommand(LogMark mark) implements MetadataCommand<Boolean> {
             tables.putCounter(jump.counter, used + jump.margin);
         }
         tables.putMarkedPosition(mark.getStart(), Long.MAX_VALUE);
+        for (VolumeRow volume : tables.volumes()) {
+            int _ = tables.snapshots().drawNumbers(volume.id(), SNAPSHOTS_MARGIN);
+        }
         // The lost part may have used these invitations.
         tables.authority().invitations().forEach(tables.authority()::deleteInvitation);
         return true;

@@ -20,6 +20,7 @@ import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RowRepair;
+import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 
@@ -71,6 +72,7 @@ final class TableCheck {
                     }
                 });
         countRemovedPositions();
+        tables.snapshots().all().forEach(this::countSavedPositions);
         var packs = new PackTableCheck(tables.packs(), steps, out);
         forEachChunk(
                 row -> {
@@ -229,16 +231,7 @@ final class TableCheck {
         do {
             positions = tables.chunkMapFrom(file, next, PAGE);
             for (ChunkMapEntry entry : positions) {
-                references.add(entry.chunk().value());
-                if (tables.chunk(entry.chunk()) == null
-                        && tables.packs().packed(entry.chunk()) == null) {
-                    String detail = "%s at position %d does not exist";
-                    report(
-                            Kind.MISSING_CHUNK,
-                            file,
-                            detail.formatted(entry.chunk(), entry.index()),
-                            null);
-                }
+                countPosition(file, entry);
                 next = entry.index() + 1;
             }
             List<ChunkMapEntry> present = tables.present(file, positions);
@@ -260,6 +253,24 @@ final class TableCheck {
                 last = row.inode();
             }
         } while (rows.size() == PAGE);
+    }
+
+    private void countSavedPositions(SnapshotRow snapshot) {
+        tables.snapshots()
+                .forEachSavedChunk(
+                        snapshot,
+                        (file, entry) -> {
+                            countPosition(file.inSnapshot(snapshot.number()), entry);
+                            steps.onRows(0);
+                        });
+    }
+
+    private void countPosition(InodeId file, ChunkMapEntry entry) {
+        references.add(entry.chunk().value());
+        if (tables.chunk(entry.chunk()) == null && tables.packs().packed(entry.chunk()) == null) {
+            String detail = "%s at position %d does not exist";
+            report(Kind.MISSING_CHUNK, file, detail.formatted(entry.chunk(), entry.index()), null);
+        }
     }
 
     private void checkNames(InodeRow row) {

@@ -2,7 +2,9 @@ package org.keelfs.metadata.layout;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -187,6 +189,9 @@ public final class Layouts {
     private Layout search(Asker asker, LayoutWant want, int wants) {
         InodeId inode = new InodeId(want.getInode());
         Errno refused = ChunkSearch.refusal(want, wants, leases.held(asker.session(), inode));
+        if (inode.isOld() && log.read(tables -> tables.inode(inode)) == null) {
+            refused = Errno.ESTALE;
+        }
         if (refused == null && !allows(asker.rights(), inode, SessionPermissions.Use.READ)) {
             refused = Errno.EACCES;
         }
@@ -210,6 +215,7 @@ public final class Layouts {
                 case ANSWER -> answer(work);
                 case RECORD -> record(work);
                 case RECALL -> recall(work);
+                case SETTLE -> settle(work);
                 case WAIT -> {
                     // The table returns the request later.
                 }
@@ -274,6 +280,21 @@ public final class Layouts {
                                 executor);
     }
 
+    private void settle(Work work) {
+        var sealed = work.unsettled().stream().map(this::sealedByNode).toList();
+        var _ =
+                CompletableFuture.allOf(sealed.toArray(CompletableFuture<?>[]::new))
+                        .thenRunAsync(
+                                () -> {
+                                    work.onSettled(
+                                            sealed.stream()
+                                                    .allMatch(
+                                                            each -> each.join().refusal() == null));
+                                    goOn(work);
+                                },
+                                executor);
+    }
+
     /** Answers when nodes have sealed the chunks that the session may not seal. */
     private void answer(Work work) {
         List<CompletableFuture<ChunkAnswer>> answers =
@@ -300,6 +321,11 @@ public final class Layouts {
         if (row == null || row.opened() || work.maySeal(row)) {
             return CompletableFuture.completedFuture(answer);
         }
+        return sealedByNode(answer);
+    }
+
+    private CompletableFuture<ChunkAnswer> sealedByNode(ChunkAnswer answer) {
+        ChunkRow row = Objects.requireNonNull(answer.chunk());
         return seals.seal(row, answer.hint())
                 .thenComposeAsync(
                         _ ->
@@ -399,7 +425,10 @@ public final class Layouts {
                         .setReadOnly(!work.maySeal(row))
                         .setWritable(writable)
                         .setCopy(row.origin() != null)
-                        .setFrozen(row.isFrozen() || want.getFreeze());
+                        .setFrozen(
+                                row.isFrozen()
+                                        || want.getFreeze()
+                                        || (!writable && isInSnapshot(want)));
         if (hint != null) {
             layout.setHint(CapabilityIssuer.encode(hint));
         }
@@ -411,6 +440,23 @@ public final class Layouts {
             layout.addReplicas(nodes.describe(id, issuer.sign(id, capability), nowNs));
         }
         return layout;
+    }
+
+    private boolean isInSnapshot(LayoutWant want) {
+        return log.read(
+                tables ->
+                        tables.snapshots()
+                                .shares(new InodeId(want.getInode()), want.getChunkIndex()));
+    }
+
+    /** The table, for the hold of a snapshot. */
+    public LayoutTable<?> table() {
+        return table;
+    }
+
+    /** {@link LayoutTable#release}. */
+    public void release(int volume, Collection<SessionId> yielded) {
+        table.release(volume, yielded).forEach(this::goOn);
     }
 
     /** The sealer reports the chunk OPEN. Answers whether the epoch is still current. */

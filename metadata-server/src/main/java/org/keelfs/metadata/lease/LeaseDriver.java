@@ -122,6 +122,11 @@ public final class LeaseDriver implements LeaseEffects {
         if (needs.size() > 1 && waiter instanceof CallWaiter caller) {
             caller.call().reserve((long) needs.size() * NEED_BYTES);
         }
+        if (needs.size() == 1 && needs.getFirst().inode().isSnapshotDirectory()) {
+            // This directory has no leases, so that no snapshot waits for a recall.
+            waiter.granted(0, List.of(LeaseState.none(needs.getFirst().inode())));
+            return;
+        }
         long token = ++lastToken;
         pending.put(token, waiter);
         long nowNs = clock.nanoTime();
@@ -150,7 +155,10 @@ public final class LeaseDriver implements LeaseEffects {
 
     /** Grants a lease without waiting, or returns null. */
     public @Nullable LeaseState tryGrant(SessionId session, InodeId inode, LeaseMode mode) {
-        LeaseState state = table.tryGrant(session, inode, mode);
+        LeaseState state =
+                inode.isSnapshotDirectory()
+                        ? LeaseState.none(inode)
+                        : table.tryGrant(session, inode, mode);
         drain();
         return state;
     }

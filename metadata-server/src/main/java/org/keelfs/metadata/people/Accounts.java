@@ -91,6 +91,15 @@ public final class Accounts {
     }
 
     /**
+     * Whether the holder may create and delete snapshots of the volume, and see all of its changes.
+     */
+    public boolean mayManage(PeerIdentity holder, VolumeRow volume) {
+        return mayRemove(holder, volume)
+                || (rightsOf(holder, volume) instanceof SessionRights rights
+                        && !rights.isLimited());
+    }
+
+    /**
      * The user whose certificate this is. Null: she is removed or disabled, or the login is void.
      */
     @Nullable PersonRow personOf(PeerIdentity holder) {

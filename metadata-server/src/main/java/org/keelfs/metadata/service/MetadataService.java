@@ -28,6 +28,7 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.LAYOUT,
                     RpcMethod.OPEN_PACK,
                     RpcMethod.BEGIN_PACK,
+                    RpcMethod.SNAPSHOT,
                     RpcMethod.INVITE,
                     RpcMethod.BACKUP,
                     RpcMethod.AUDIT_VERIFY,

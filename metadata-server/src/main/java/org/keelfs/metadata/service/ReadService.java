@@ -458,6 +458,7 @@ public final class ReadService {
             Tables tables, Session session, ReadDirectoryRequest request, EntryRow entry) {
         boolean write =
                 request.getWrite()
+                        && !entry.inode().isOld()
                         && entry.type() != FileType.DIRECTORY
                         && allows(tables, session, entry.inode(), Use.WRITE);
         return write ? LeaseNeed.write(entry.inode()) : LeaseNeed.read(entry.inode());

@@ -157,7 +157,7 @@ public final class SessionGate {
             return held -> refusal(session, new InodeId(held.getInode()), Use.STAT) == null;
         }
         long last = log.read(tables -> tables.counter(Counter.INODE));
-        return held -> Long.compareUnsigned(held.getInode(), last) <= 0;
+        return held -> Long.compareUnsigned(new InodeId(held.getInode()).live().value(), last) <= 0;
     }
 
     /**

@@ -1,0 +1,47 @@
+package org.keelfs.namespace;
+
+import java.util.List;
+import java.util.function.BiConsumer;
+import org.keelfs.model.InodeId;
+
+/**
+ * Snapshots and their layers of old rows (DESIGN, "Snapshots"). The other tables answer for the
+ * inodes of a snapshot too: see {@link InodeId#inSnapshot}.
+ */
+public interface SnapshotTables {
+    /** The snapshots of a volume, the oldest first. Includes those that are being deleted. */
+    List<SnapshotRow> of(int volume);
+
+    /** The snapshots of all volumes, by volume and age. */
+    List<SnapshotRow> all();
+
+    /** Takes this many numbers for snapshots, and returns the last one. It may exceed the limit. */
+    int drawNumbers(int volume, int count);
+
+    /** Records a snapshot of the present rows. Its number is above those of all others. */
+    void add(SnapshotRow row);
+
+    /** Takes the name and the files of a snapshot away. {@link #deleteStep} frees its rows. */
+    void beginDeletion(SnapshotRow row, long nowMs);
+
+    /**
+     * Continues the deletion of a snapshot. Its row goes last.
+     *
+     * @param rowsMax old rows that this step moves or drops, at least 1
+     * @return whether the snapshot is gone
+     */
+    boolean deleteStep(int volume, int number, int rowsMax);
+
+    /**
+     * Whether a snapshot shares this position of a live file. A writer then needs a copy of the
+     * chunk.
+     */
+    boolean shares(InodeId inode, long index);
+
+    /**
+     * Visits the chunks in the layer of a snapshot, by file. Each is one reference.
+     *
+     * @param action gets the live number of the file
+     */
+    void forEachSavedChunk(SnapshotRow row, BiConsumer<InodeId, ChunkMapEntry> action);
+}

@@ -1,0 +1,84 @@
+package org.keelfs.client.mount;
+
+import com.google.protobuf.ByteString;
+import java.util.concurrent.ThreadLocalRandom;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+
+/**
+ * Creates and lists the snapshots of a client's volume. Calls wait, and throw {@link FsException}.
+ * Thread-safe.
+ */
+public final class VolumeSnapshots {
+    private final MetadataSession session;
+
+    VolumeSnapshots(MetadataSession session) {
+        this.session = session;
+    }
+
+    /**
+     * Makes a snapshot. EPERM without the right, EBUSY if a writing mount is silent.
+     *
+     * @param name empty: the time in UTC
+     * @return the snapshot, and perhaps a warning
+     */
+    public SnapshotReply create(String name) {
+        var call = new byte[16];
+        ThreadLocalRandom.current().nextBytes(call);
+        return change(
+                SnapshotRequest.newBuilder()
+                        .setCreate(
+                                SnapshotRequest.Create.newBuilder()
+                                        .setName(name)
+                                        .setCall(ByteString.copyFrom(call))));
+    }
+
+    /** Deletes a snapshot of the list. Its space comes back later. */
+    public void delete(SnapshotValue snapshot) {
+        var _ =
+                change(
+                        SnapshotRequest.newBuilder()
+                                .setDelete(
+                                        SnapshotRequest.Delete.newBuilder()
+                                                .setName(snapshot.getName())
+                                                .setNumber(snapshot.getNumber())));
+    }
+
+    private SnapshotReply change(SnapshotRequest.Builder request) {
+        SnapshotReply reply =
+                session.call(
+                        RpcMethod.SNAPSHOT,
+                        _ -> request.setVolume(session.volume().getName()).build(),
+                        SnapshotReply.parser());
+        requireSuccess(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /**
+     * @param space whether to count the space that each one holds
+     */
+    public ListSnapshotsReply list(boolean space) {
+        var request =
+                ListSnapshotsRequest.newBuilder()
+                        .setVolume(session.volume().getName())
+                        .setSpace(space)
+                        .build();
+        ListSnapshotsReply reply =
+                session.call(RpcMethod.LIST_SNAPSHOTS, _ -> request, ListSnapshotsReply.parser());
+        requireSuccess(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    private static void requireSuccess(int errno, String message) {
+        if (errno != 0) {
+            throw new FsException(Errno.of(errno), message);
+        }
+    }
+}

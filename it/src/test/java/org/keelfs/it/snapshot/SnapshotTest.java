@@ -1,0 +1,185 @@
+package org.keelfs.it.snapshot;
+
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+
+/** Programs on two mounts change files, and read their snapshots. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class SnapshotTest {
+    private static final Duration SHELL = Duration.ofSeconds(120);
+
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
+
+    private Cluster cluster;
+    private SnapshotHost host;
+
+    @BeforeAll
+    void start() {
+        cluster = Cluster.builder().mounts(2).start(directory.resolve("run"));
+        cluster.environment()
+                .putAll(
+                        Map.of(
+                                "TWINS",
+                                directory.toString(),
+                                "OTHER",
+                                cluster.mount(2).toString()));
+        host = new SnapshotHost(cluster, "snapshots");
+    }
+
+    @AfterAll
+    void stop() {
+        try (Cluster _ = cluster;
+                SnapshotHost _ = host) {
+            // Closes what has started.
+        }
+    }
+
+    @AfterEach
+    void leavesCleanTables() {
+        host.deleteAll();
+        cluster.admin("fsck").orThrow();
+    }
+
+    private String sh(String script) {
+        return cluster.shell(
+                        "set -euo pipefail; trap 'echo \"failed: $BASH_COMMAND\" >&2' ERR; fails() { ! LC_ALL=C \"${@:2}\" 2>$TWINS/said && grep -q \"$1\" $TWINS/said; }; "
+                                + script,
+                        SHELL)
+                .orThrow();
+    }
+
+    @Test
+    void keepsATreeThroughAllKindsOfChanges() {
+        sh(
+"""
+mkdir -p $TWINS/first/{a/b,empty,many}; cd $TWINS/first; head -c 3000001 /dev/urandom >big; seq 999 >a/small; ln a/small a/b/link; ln -s ../big a/symlink
+for i in $(seq 600); do echo $i >many/$i; done; truncate -s 300M sparse; for i in 1 70 140 210 280; do echo $i | dd of=sparse bs=1M seek=$i conv=notrunc status=none; done
+cd - >/dev/null; cp -a $TWINS/first tree; setfattr -n user.k -v old tree/big
+""");
+        SnapshotValue first = host.create("first");
+        sh(
+"""
+cp -a $TWINS/first $TWINS/second
+for tree in $TWINS/second $PWD/tree; do ( cd $tree
+  printf over | dd of=big bs=1 seek=70000 conv=notrunc,fsync status=none; echo more >>a/b/link; mv a/b b; rm a/symlink many/*1; rmdir empty; truncate -s 2M sparse; echo new >many/new
+) done; setfattr -n user.k -v new tree/big
+""");
+        host.create("second");
+        String both =
+"""
+cd $OTHER; diff -r $TWINS/second .snapshots/second/tree; [ $(getfattr --only-values -n user.k .snapshots/second/tree/big) = new ]
+""";
+        sh(
+                "rm -r tree; cd $OTHER; diff -r $TWINS/first .snapshots/first/tree; [ $(getfattr --only-values -n user.k .snapshots/first/tree/big) = old ]");
+        assertEquals("first second\n", sh("echo $(ls .snapshots); ! ls -a | grep snapshots"));
+        assertTrue(host.stack.snapshots().list(true).getSnapshots(1).getHeldBytes() > 3_000_000);
+        host.delete(first);
+        sh("fails 'No such file' ls $OTHER/.snapshots/first; " + both);
+    }
+
+    @Test
+    void isReadOnly() {
+        sh("mkdir kept; echo x >kept/file");
+        host.create("now");
+        sh(
+"""
+S=.snapshots/now/kept; fails exists mkdir .snapshots; fails Read-only mkdir .snapshots/x; fails Read-only mv .snapshots x
+for change in "touch $S/new" "rm $S/file" "chmod 0 $S/file" "truncate -s 0 $S/file" "mv $S/file $S/x" "setfattr -n user.a -v b $S/file"; do fails Read-only $change; done
+flock -s $S/file cat $S/file; [ "$(cd $S/../.. && pwd -P)" = $PWD/.snapshots ]; [ ! -e .snapshots/now/.snapshots ]; mkdir kept/.snapshots; stat -f $S
+""");
+        assertEquals(
+                Errno.EEXIST, assertThrows(FsException.class, () -> host.create("now")).errno());
+        assertEquals(
+                Errno.EINVAL, assertThrows(FsException.class, () -> host.create("../x")).errno());
+    }
+
+    @Test
+    void aCopyOfAnOldFileSharesItsChunks() {
+        sh("head -c 17M /dev/urandom >$TWINS/image; cp $TWINS/image image");
+        host.create("image");
+        sh(
+"""
+rm image; python3 -c 'import os; s=os.open(".snapshots/image/image",0); t=os.open("back",os.O_CREAT|os.O_WRONLY); assert os.copy_file_range(s,t,1<<30)==17<<20'
+printf x | dd of=back conv=notrunc,fsync status=none; cmp $TWINS/image $OTHER/.snapshots/image/image
+""");
+        host.deleteAll();
+        sh("printf x | dd of=$TWINS/image conv=notrunc status=none; cmp $TWINS/image $OTHER/back");
+    }
+
+    /**
+     * Each number is durable in one file before it goes to the next, and the writer keeps its
+     * leases.
+     */
+    @Test
+    void cutsAWriterAtOneMoment() throws Exception {
+        var writer =
+                CompletableFuture.supplyAsync(
+                        () ->
+                                sh(
+"""
+python3 -c '
+import os
+files = [os.open(name, os.O_CREAT | os.O_RDWR | os.O_DIRECT) for name in ("lead", "follow")]
+import mmap; page = mmap.mmap(-1, 4096); n = 0
+while not os.path.exists(os.environ["TWINS"] + "/stop"):
+    n += 1; page[:8] = b"%08d" % n
+    for f in files:
+        os.pwrite(f, page, 0); os.fsync(f); assert os.preadv(f, [page], 0) == 4096 and page[:8] == b"%08d" % n
+    open(os.environ["TWINS"] + "/%d" % n, "w").close()
+'"""));
+        try {
+            for (int i = 1; i <= 8; i++) {
+                long before = count();
+                await().atMost(SHELL)
+                        .pollInterval(Duration.ofMillis(10))
+                        .until(() -> writer.isDone() || count() > before + 2);
+                host.create("cut" + i);
+            }
+        } finally {
+            Files.createFile(directory.resolve("stop"));
+        }
+        writer.get();
+        long last = 0;
+        for (int i = 1; i <= 8; i++) {
+            String at = "head -c 8 $OTHER/.snapshots/cut" + i;
+            long lead = Long.parseLong(sh(at + "/lead"));
+            long follow = Long.parseLong(sh(at + "/follow"));
+            assertTrue(
+                    follow > last && (lead == follow || lead == follow + 1),
+                    "cut " + i + ": " + lead + " and " + follow + " after " + last);
+            last = follow;
+        }
+    }
+
+    private long count() throws IOException {
+        try (Stream<Path> files = Files.list(directory)) {
+            return files.count();
+        }
+    }
+}

@@ -1,0 +1,118 @@
+package org.keelfs.metadata.snapshot;
+
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.namespace.Tables;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Deletes snapshots, one step a tick. The tables have all of the state, so the next leader
+ * continues. Confined to the service's executor.
+ */
+public final class SnapshotDeletions {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotDeletions.class);
+
+    /** Rows of one step: about ten milliseconds of work, and a thousand deleted files a second. */
+    private static final int ROWS_MAX = 512;
+
+    private final ServiceContext context;
+    private final MetadataLog log;
+
+    /** The volumes take turns. */
+    private final Deque<Integer> volumes = new ArrayDeque<>();
+
+    private boolean isStepping;
+
+    /** Answers the snapshot, or nothing if it is gone. */
+    private record DeleteSnapshotCommand(int volume, int number, long nowMs)
+            implements MetadataCommand<Optional<SnapshotRow>> {
+        @Override
+        public Optional<SnapshotRow> apply(Tables tables) {
+            Optional<SnapshotRow> found =
+                    tables.snapshots().of(volume).stream()
+                            .filter(row -> row.number() == number)
+                            .findAny();
+            found.ifPresent(row -> tables.snapshots().beginDeletion(row, nowMs));
+            return found;
+        }
+    }
+
+    /**
+     * The oldest layer goes first: fewer rows have to move then. Answers whether there was work.
+     */
+    private record DeletionStepCommand(int volume) implements MetadataCommand<Boolean> {
+        @Override
+        public Boolean apply(Tables tables) {
+            SnapshotRow row =
+                    tables.snapshots().of(volume).stream()
+                            .filter(SnapshotRow::deleting)
+                            .findFirst()
+                            .orElse(null);
+            if (row != null) {
+                boolean _ = tables.snapshots().deleteStep(volume, row.number(), ROWS_MAX);
+            }
+            return row != null;
+        }
+    }
+
+    public SnapshotDeletions(ServiceContext context) {
+        this.context = context;
+        this.log = context.log();
+        log.read(tables -> tables.snapshots().all()).stream()
+                .filter(SnapshotRow::deleting)
+                .map(SnapshotRow::volume)
+                .distinct()
+                .forEach(volumes::add);
+    }
+
+    /**
+     * Takes a snapshot away. Completes when that is durable; its space comes back later. Empty: the
+     * snapshot is gone already.
+     */
+    public CompletableFuture<Optional<SnapshotRow>> delete(int volume, int number) {
+        var deleted =
+                log.submitSynced(
+                        new DeleteSnapshotCommand(
+                                volume, number, context.clock().wallNs() / 1_000_000));
+        enqueue(volume);
+        return deleted;
+    }
+
+    private void enqueue(int volume) {
+        if (!volumes.contains(volume)) {
+            volumes.add(volume);
+        }
+    }
+
+    /** Called ten times a second. */
+    public void tick() {
+        Integer volume = isStepping ? null : volumes.poll();
+        if (volume == null) {
+            return;
+        }
+        isStepping = true;
+        var _ =
+                log.submit(new DeletionStepCommand(volume))
+                        .whenCompleteAsync(
+                                (step, failure) -> {
+                                    isStepping = false;
+                                    if (failure != null) {
+                                        // The log has reported it. A later tick tries again.
+                                        LOG.debug(
+                                                "A step of the deletion of a snapshot failed",
+                                                failure);
+                                    }
+                                    if (failure != null || step.result()) {
+                                        enqueue(volume);
+                                    }
+                                },
+                                context.executor());
+    }
+}

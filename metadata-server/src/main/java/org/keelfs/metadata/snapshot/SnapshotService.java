@@ -1,0 +1,238 @@
+package org.keelfs.metadata.snapshot;
+
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.people.Accounts;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.SnapshotRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Answers the calls that create, list and delete snapshots. Confined to the service's executor.
+ *
+ * @param readers run the scans of layers
+ */
+public record SnapshotService(
+        ServiceContext context,
+        SnapshotMaker maker,
+        SnapshotDeletions deletions,
+        Executor readers) {
+    private static final Logger LOG = LoggerFactory.getLogger(SnapshotService.class);
+
+    /** Mounts that a warning names. */
+    private static final int NAMED_MAX = 3;
+
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(
+                RpcMethod.SNAPSHOT,
+                SnapshotRequest.parser(),
+                (rpc, request) ->
+                        answer(
+                                rpc,
+                                () -> change(rpc, request),
+                                e ->
+                                        SnapshotReply.newBuilder()
+                                                .setErrno(e.errno().number())
+                                                .setMessage(String.valueOf(e.getMessage()))
+                                                .build()));
+        routes.add(
+                RpcMethod.LIST_SNAPSHOTS,
+                ListSnapshotsRequest.parser(),
+                (rpc, request) ->
+                        answer(
+                                rpc,
+                                () -> list(rpc, request),
+                                e ->
+                                        ListSnapshotsReply.newBuilder()
+                                                .setErrno(e.errno().number())
+                                                .setMessage(String.valueOf(e.getMessage()))
+                                                .build()));
+    }
+
+    /** A refusal is an answer with an errno. */
+    static <M extends MessageLite> void answer(
+            RpcRequest rpc, Supplier<CompletableFuture<M>> call, Function<FsException, M> refusal) {
+        var _ =
+                CompletableFuture.completedFuture(call)
+                        .thenCompose(Supplier::get)
+                        .whenComplete(
+                                (reply, failure) -> {
+                                    if (failure == null) {
+                                        rpc.reply(reply);
+                                        return;
+                                    }
+                                    switch (Futures.cause(failure)) {
+                                        case FsException e -> rpc.reply(refusal.apply(e));
+                                        case RpcException e ->
+                                                rpc.fail(
+                                                        e.status(), String.valueOf(e.getMessage()));
+                                        case Throwable e -> {
+                                            LOG.warn("{} failed: {}", rpc.method(), e.toString());
+                                            rpc.fail(
+                                                    RpcStatus.UNREACHABLE,
+                                                    "the log does not commit");
+                                        }
+                                    }
+                                });
+    }
+
+    /** The volume of this name. ENOENT also if the caller has no right in it. */
+    static VolumeRow visible(Tables tables, PeerIdentity caller, String name) {
+        return tables.volumes().stream()
+                .filter(
+                        row ->
+                                row.name().equals(name)
+                                        && new Accounts(tables).visible(caller, row) != null)
+                .findAny()
+                .orElseThrow(
+                        () -> new FsException(Errno.ENOENT, "there is no volume '" + name + "'"));
+    }
+
+    /** The same, but EPERM unless the caller may manage its snapshots. */
+    static VolumeRow managed(Tables tables, PeerIdentity caller, String name) {
+        VolumeRow volume = visible(tables, caller, name);
+        FsException.require(
+                new Accounts(tables).mayManage(caller, volume),
+                Errno.EPERM,
+                "this needs the role root, or the owner of a private volume");
+        return volume;
+    }
+
+    private CompletableFuture<SnapshotReply> change(RpcRequest rpc, SnapshotRequest request) {
+        VolumeRow volume =
+                context.log()
+                        .read(
+                                tables ->
+                                        managed(
+                                                tables,
+                                                rpc.peer().identity(),
+                                                request.getVolume()));
+        return switch (request.getActionCase()) {
+            case CREATE ->
+                    maker.create(
+                                    volume.id(),
+                                    request.getCreate().getName(),
+                                    request.getCreate().getCall().toByteArray(),
+                                    false)
+                            .thenApply(SnapshotService::reply);
+            case DELETE ->
+                    deletions
+                            .delete(volume.id(), request.getDelete().getNumber())
+                            .thenApply(_ -> SnapshotReply.getDefaultInstance());
+            case ACTION_NOT_SET -> throw new FsException(Errno.EINVAL, "the request has no action");
+        };
+    }
+
+    private static SnapshotReply reply(SnapshotMaker.MadeSnapshot made) {
+        String mounts = String.join(", ", made.unsynced().stream().limit(NAMED_MAX).toList());
+        return SnapshotReply.newBuilder()
+                .setSnapshot(encode(made.row()))
+                .setMessage(
+                        mounts.isEmpty()
+                                ? ""
+                                : "the snapshot lacks changes that were not stored in time, of "
+                                        + mounts)
+                .build();
+    }
+
+    private static SnapshotValue.Builder encode(SnapshotRow row) {
+        return SnapshotValue.newBuilder()
+                .setNumber(row.number())
+                .setName(row.name())
+                .setCreatedMs(row.createdMs())
+                .setDeleting(row.deleting())
+                .setScheduled(row.scheduled());
+    }
+
+    /** The list shows only what is durable. */
+    private CompletableFuture<ListSnapshotsReply> list(
+            RpcRequest rpc, ListSnapshotsRequest request) {
+        MetadataLog log = context.log();
+        PeerIdentity caller = rpc.peer().identity();
+        VolumeRow volume = log.read(tables -> visible(tables, caller, request.getVolume()));
+        boolean manages = log.read(tables -> new Accounts(tables).mayManage(caller, volume));
+        var reply = ListSnapshotsReply.newBuilder().setMayManage(manages);
+        List<SnapshotRow> rows = log.read(tables -> tables.snapshots().of(volume.id()));
+        return log.syncRead()
+                .thenApplyAsync(
+                        _ -> {
+                            for (SnapshotRow row : rows) {
+                                boolean counts =
+                                        manages && request.getSpace() && !rpc.isCancelled();
+                                reply.addSnapshots(
+                                        encode(row)
+                                                .setHeldBytes(
+                                                        counts
+                                                                ? log.readCommitted(
+                                                                        tables ->
+                                                                                heldBytes(
+                                                                                        tables,
+                                                                                        volume,
+                                                                                        row))
+                                                                : 0));
+                            }
+                            return reply.build();
+                        },
+                        readers);
+    }
+
+    /**
+     * Each saved chunk counts in full, up to the space of its file. Nodes may share most of its
+     * sectors.
+     */
+    private static long heldBytes(Tables tables, VolumeRow volume, SnapshotRow row) {
+        var held =
+                new Object() {
+                    long bytes;
+                    long leftOfFile;
+                    @Nullable InodeId file;
+                };
+        tables.snapshots()
+                .forEachSavedChunk(
+                        row,
+                        (file, _) -> {
+                            if (!file.equals(held.file)) {
+                                held.file = file;
+                                InodeRow then = tables.inode(file.inSnapshot(row.number()));
+                                held.leftOfFile =
+                                        then == null
+                                                ? 0
+                                                : then.attributes().isSharedDevice()
+                                                        ? then.attributes().size()
+                                                        : then.attributes().allocatedSectors()
+                                                                * SectorRun.SECTOR_BYTES;
+                            }
+                            long bytes = Math.min(held.leftOfFile, volume.chunkBytes());
+                            held.bytes += bytes;
+                            held.leftOfFile -= bytes;
+                        });
+        return held.bytes;
+    }
+}
