@@ -35,6 +35,7 @@ import org.keelfs.cli.people.LogOutCommand;
 import org.keelfs.cli.people.RoleCommand;
 import org.keelfs.cli.people.UserCommand;
 import org.keelfs.cli.people.WhoAmICommand;
+import org.keelfs.cli.snapshot.SnapshotCommand;
 import org.keelfs.cli.transfer.BatchCommand;
 import org.keelfs.cli.transfer.ExportCommand;
 import org.keelfs.cli.transfer.ImportCommand;
@@ -69,6 +70,7 @@ import picocli.CommandLine.Command;
             BatchCommand.class,
             DuCommand.class,
             QuotaCommand.class,
+            SnapshotCommand.class,
             PackCommand.class,
             LayoutCommand.class,
             BlockCommand.class,

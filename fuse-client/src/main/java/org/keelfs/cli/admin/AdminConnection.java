@@ -71,6 +71,10 @@ import org.keelfs.wire.proto.PeopleProto.WhoAmIRequest;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaReply;
 import org.keelfs.wire.proto.QuotaProto.SetQuotaRequest;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeChangeReply;
 import org.keelfs.wire.proto.VolumesProto.VolumePasswdRequest;
 import org.keelfs.wire.proto.VolumesProto.VolumeRemoveRequest;
@@ -477,5 +481,29 @@ public final class AdminConnection implements AutoCloseable {
                 .filter(each -> each.getOwner().isEmpty())
                 .map(each -> each.getName())
                 .toList();
+    }
+
+    /** Creates or deletes a snapshot, or sets the schedule. Throws if the answer is an error. */
+    public SnapshotReply changeSnapshots(SnapshotRequest.Builder request)
+            throws InterruptedException {
+        var reply =
+                call(RpcMethod.SNAPSHOT, request.build(), COUNT_TIMEOUT_MS, SnapshotReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
+    }
+
+    /**
+     * @param space whether the server counts the space that each snapshot holds
+     */
+    public ListSnapshotsReply snapshots(String volume, boolean space) throws InterruptedException {
+        var request = ListSnapshotsRequest.newBuilder().setVolume(volume).setSpace(space).build();
+        var reply =
+                call(
+                        RpcMethod.LIST_SNAPSHOTS,
+                        request,
+                        space ? COUNT_TIMEOUT_MS : CALL_TIMEOUT_MS,
+                        ListSnapshotsReply.parser());
+        check(reply.getErrno(), reply.getMessage());
+        return reply;
     }
 }

@@ -10,6 +10,10 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
+import org.keelfs.cli.admin.AdminConfig;
+import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.Owner;
@@ -19,8 +23,10 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
+import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.config.ConfigFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
@@ -87,6 +93,37 @@ public final class VolumeSession implements AutoCloseable {
             return other;
         }
 
+        /**
+         * A connection that needs no key of the volume: with the login, else with the
+         * administrator's files, else as this host.
+         */
+        public VolumeConnection connect() throws IOException {
+            AdminConnection admin =
+                    config == null && !usesLogin() ? AdminOptions.tryConnect(paths()) : null;
+            if (admin != null) {
+                Map<String, String> host =
+                        Files.isReadable(paths().client())
+                                ? ConfigFile.read(paths().client())
+                                : Map.of();
+                return new VolumeConnection(
+                        admin,
+                        volume == null ? host.getOrDefault("volume", VolumeCommand.MAIN) : volume);
+            }
+            ClientSettings settings = settings(Map.of());
+            // The setting is required, but only a session keeps a state.
+            settings.set("state-dir", paths().client().toString());
+            MountConfig host = settings.conclude();
+            return new VolumeConnection(
+                    new AdminConnection(
+                            new AdminConfig(
+                                    host.metadataHost(),
+                                    host.metadataPort(),
+                                    host.ca(),
+                                    host.cert(),
+                                    host.key())),
+                    host.volume());
+        }
+
         public VolumeSession open() throws IOException {
             return open("(command)");
         }
@@ -98,11 +135,7 @@ public final class VolumeSession implements AutoCloseable {
             return open(purpose, Map.of());
         }
 
-        /**
-         * @param overrides settings that replace those of the configuration
-         */
-        public VolumeSession open(String purpose, Map<String, String> overrides)
-                throws IOException {
+        private ClientSettings settings(Map<String, String> overrides) throws IOException {
             LoginFiles login = LoginFiles.ofThisUser();
             if (config == null && dir == null && !login.isLoggedIn()) {
                 Path usual = InstallPaths.of(null).client();
@@ -123,6 +156,15 @@ public final class VolumeSession implements AutoCloseable {
             if (volume != null) {
                 settings.set("volume", volume);
             }
+            return settings;
+        }
+
+        /**
+         * @param overrides settings that replace those of the configuration
+         */
+        public VolumeSession open(String purpose, Map<String, String> overrides)
+                throws IOException {
+            ClientSettings settings = settings(overrides);
             // Each command has an identity of its own: several commands may run at once, and beside
             // mounts.
             Path stateDir = Files.createTempDirectory("keelfs-client-");

@@ -1,0 +1,216 @@
+package org.keelfs.cli.snapshot;
+
+import com.google.protobuf.ByteString;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ThreadLocalRandom;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.mount.VolumeConnection;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.cli.output.Table;
+import org.keelfs.report.Units;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs snapshot}. */
+@Command(
+        name = "snapshot",
+        description = "Keeps read-only copies of a whole volume under .snapshots in its root.",
+        subcommands = {
+            SnapshotCommand.CreateSnapshot.class,
+            SnapshotCommand.ListSnapshots.class,
+            SnapshotCommand.DeleteSnapshot.class
+        })
+public final class SnapshotCommand {
+    /** The limit of a name in a request. */
+    private static final int NAME_BYTES_MAX = 255;
+
+    private static final int CALL_BYTES = 16;
+
+    /**
+     * A snapshot in the output.
+     *
+     * @param created in UTC
+     * @param heldBytes an upper bound for one replica; null: not counted
+     */
+    record ListedSnapshot(
+            String name,
+            String created,
+            boolean scheduled,
+            boolean deleting,
+            @Nullable Long heldBytes) {
+        static ListedSnapshot of(SnapshotValue value, boolean counted) {
+            return new ListedSnapshot(
+                    value.getName(),
+                    Instant.ofEpochMilli(value.getCreatedMs())
+                            .truncatedTo(ChronoUnit.SECONDS)
+                            .toString(),
+                    value.getScheduled(),
+                    value.getDeleting(),
+                    counted ? value.getHeldBytes() : null);
+        }
+    }
+
+    /** Throws if a name does not fit into a request. */
+    static void requireShort(String name) {
+        if (name.getBytes(StandardCharsets.UTF_8).length > NAME_BYTES_MAX) {
+            throw new CliException(ExitCode.USAGE, "this name is too long");
+        }
+    }
+
+    static VolumeConnection connect(VolumeSession.Options options) throws IOException {
+        VolumeConnection connection = options.connect();
+        try {
+            requireShort(connection.volume());
+        } catch (CliException e) {
+            connection.close();
+            throw e;
+        }
+        return connection;
+    }
+
+    @Command(
+            name = "create",
+            description =
+                    "Makes a snapshot that is consistent across all mounts, and prints its name.")
+    static final class CreateSnapshot implements Callable<Integer> {
+        @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+        @Parameters(
+                arity = "0..1",
+                paramLabel = "NAME",
+                description = "Name of the snapshot; default: the time in UTC.")
+        String name = "";
+
+        @Option(names = "--json", description = "Print a JSON object.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            requireShort(name);
+            // A repetition after a failover finds the snapshot of the first attempt by this value.
+            var call = new byte[CALL_BYTES];
+            ThreadLocalRandom.current().nextBytes(call);
+            SnapshotReply reply;
+            try (var to = connect(options)) {
+                reply =
+                        to.server()
+                                .changeSnapshots(
+                                        SnapshotRequest.newBuilder()
+                                                .setVolume(to.volume())
+                                                .setCreate(
+                                                        SnapshotRequest.Create.newBuilder()
+                                                                .setName(name)
+                                                                .setCall(
+                                                                        ByteString.copyFrom(
+                                                                                call))));
+            }
+            if (!reply.getMessage().isEmpty()) {
+                System.err.println("warning: " + Printable.of(reply.getMessage()));
+            }
+            if (json) {
+                JsonOutput.print(ListedSnapshot.of(reply.getSnapshot(), false));
+            } else {
+                System.out.println(Printable.of(reply.getSnapshot().getName()));
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "list",
+            description = {
+                "Lists the snapshots of a volume, the oldest first.",
+                "HOLDS AT MOST: contents that were replaced or deleted before the next snapshot, for one replica. A deletion may free less."
+            })
+    static final class ListSnapshots implements Callable<Integer> {
+        @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+        @Option(names = "--json", description = "Print a JSON array.")
+        boolean json;
+
+        @Override
+        public Integer call() throws Exception {
+            ListSnapshotsReply reply;
+            try (var to = connect(options)) {
+                reply = to.server().snapshots(to.volume(), true);
+            }
+            List<ListedSnapshot> all =
+                    reply.getSnapshotsList().stream()
+                            .map(each -> ListedSnapshot.of(each, reply.getMayManage()))
+                            .toList();
+            if (json) {
+                JsonOutput.print(all);
+                return ExitCode.OK;
+            }
+            var table =
+                    new Table()
+                            .left("NAME", "CREATED", "MADE BY")
+                            .right("HOLDS AT MOST")
+                            .left("STATE");
+            for (ListedSnapshot each : all) {
+                Long held = each.heldBytes();
+                table.add(
+                        each.name(),
+                        each.created(),
+                        each.scheduled() ? "schedule" : "command",
+                        held == null ? "-" : Units.bytes(held),
+                        each.deleting() ? "deleting" : "ready");
+            }
+            table.print();
+            return ExitCode.OK;
+        }
+    }
+
+    @Command(
+            name = "delete",
+            description =
+                    "Deletes a snapshot, for ever. The server frees its space in steps afterwards.")
+    static final class DeleteSnapshot implements Callable<Integer> {
+        @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+        @Parameters(paramLabel = "NAME", description = "Name of the snapshot.")
+        String name = "";
+
+        @Override
+        public Integer call() throws Exception {
+            try (var to = connect(options)) {
+                // The number keeps a repetition from deleting a new snapshot of the same name.
+                SnapshotValue found =
+                        to.server().snapshots(to.volume(), false).getSnapshotsList().stream()
+                                .filter(each -> !each.getDeleting() && each.getName().equals(name))
+                                .findAny()
+                                .orElseThrow(
+                                        () ->
+                                                new CliException(
+                                                        ExitCode.NOT_FOUND,
+                                                        "the volume %s has no snapshot '%s'"
+                                                                .formatted(to.volume(), name)));
+                var _ =
+                        to.server()
+                                .changeSnapshots(
+                                        SnapshotRequest.newBuilder()
+                                                .setVolume(to.volume())
+                                                .setDelete(
+                                                        SnapshotRequest.Delete.newBuilder()
+                                                                .setName(name)
+                                                                .setNumber(found.getNumber())));
+            }
+            return ExitCode.OK;
+        }
+    }
+}
