@@ -2,6 +2,7 @@ package org.keelfs.namespace;
 
 import java.util.List;
 import java.util.function.BiConsumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
 
 /**
@@ -44,4 +45,21 @@ public interface SnapshotTables {
      * @param action gets the live number of the file
      */
     void forEachSavedChunk(SnapshotRow row, BiConsumer<InodeId, ChunkMapEntry> action);
+
+    /** Takes an inode that may differ between two snapshots. */
+    @FunctionalInterface
+    interface SavedInodeVisitor {
+        /** Returns whether to go on. */
+        boolean visit(InodeId inode, boolean chunksDiffer);
+    }
+
+    /**
+     * Visits the inodes that have rows in the layers between two snapshots, in ascending order. All
+     * other inodes are the same in both. May stop early to bound its work.
+     *
+     * @param to a younger snapshot; 0: the live volume
+     * @return the last visited inode; null if no inode is left
+     */
+    @Nullable InodeId forEachSavedInode(
+            int volume, int from, int to, InodeId after, SavedInodeVisitor visitor);
 }

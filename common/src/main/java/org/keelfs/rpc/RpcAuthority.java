@@ -53,6 +53,7 @@ public interface RpcAuthority {
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
                         case VOLUME_PASSWD -> role == Role.ADMIN;
                         case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
+                        case DIFF, WATCH -> role == Role.ADMIN || role.opensSessions();
                         case OPEN_PACK, BEGIN_PACK, COMMIT_PACK -> role.opensSessions();
                         case ROOM, QUOTA_TURN -> role.opensSessions();
                         case SET_QUOTA, LIST_QUOTAS -> role == Role.ADMIN;

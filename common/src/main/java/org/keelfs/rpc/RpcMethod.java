@@ -131,6 +131,10 @@ public enum RpcMethod {
     SYNC_MOUNT(252),
     /** Metadata server to client, on the client's connection: YieldRequest, YieldReply. */
     YIELD(253),
+    /** DiffRequest, DiffReply. */
+    DIFF(265),
+    /** WatchRequest, WatchReply. */
+    WATCH(266),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

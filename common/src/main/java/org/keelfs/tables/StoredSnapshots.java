@@ -210,4 +210,10 @@ final class StoredSnapshots implements SnapshotTables {
                     return true;
                 });
     }
+
+    @Override
+    public @Nullable InodeId forEachSavedInode(
+            int volume, int from, int to, InodeId after, SavedInodeVisitor visitor) {
+        return new LayerMerge(tables, past, volume, from, to).forEach(after, visitor);
+    }
 }

@@ -69,6 +69,7 @@ import org.keelfs.metadata.service.SessionGate;
 import org.keelfs.metadata.service.SessionService;
 import org.keelfs.metadata.service.SubmitService;
 import org.keelfs.metadata.session.Sessions;
+import org.keelfs.metadata.snapshot.ChangeService;
 import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
 import org.keelfs.metadata.snapshot.SnapshotService;
@@ -311,6 +312,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var routes = new RpcRoutes();
         new AuditService(base.log(), audit, readers).addTo(routes);
         new QuotaLists(base.log(), readers).addTo(routes);
+        new ChangeService(base.log(), readers).addTo(routes);
         var deletions = new SnapshotDeletions(context);
         startTicks(base, deletions::tick);
         new SnapshotService(context, maker, deletions, readers).addTo(routes);

@@ -392,7 +392,7 @@ public final class ClientStack implements AutoCloseable {
     }
 
     public VolumeSnapshots snapshots() {
-        return new VolumeSnapshots(session);
+        return new VolumeSnapshots(session, plainNames);
     }
 
     /** {@link CheckedFileSystem#mayWrite}. */

@@ -10,6 +10,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.changes.PathDecoder;
 import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.client.names.EntryNames;
 import org.keelfs.client.rights.ReadOnlySnapshots;
@@ -78,5 +79,10 @@ final class PlainNames {
         } catch (IOException e) {
             throw new FsException(Errno.EIO, String.valueOf(e.getMessage()));
         }
+    }
+
+    /** A name that does not decrypt becomes "?". */
+    PathDecoder decoder() {
+        return new PathDecoder(shown);
     }
 }

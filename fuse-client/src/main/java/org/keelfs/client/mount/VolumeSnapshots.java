@@ -2,10 +2,15 @@ package org.keelfs.client.mount;
 
 import com.google.protobuf.ByteString;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.changes.InodeChange;
+import org.keelfs.client.changes.PathDecoder;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.wire.proto.ChangeProto.DiffReply;
+import org.keelfs.wire.proto.ChangeProto.DiffRequest;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
@@ -18,9 +23,11 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
  */
 public final class VolumeSnapshots {
     private final MetadataSession session;
+    private final PlainNames names;
 
-    VolumeSnapshots(MetadataSession session) {
+    VolumeSnapshots(MetadataSession session, PlainNames names) {
         this.session = session;
+        this.names = names;
     }
 
     /**
@@ -74,6 +81,31 @@ public final class VolumeSnapshots {
                 session.call(RpcMethod.LIST_SNAPSHOTS, _ -> request, ListSnapshotsReply.parser());
         requireSuccess(reply.getErrno(), reply.getMessage());
         return reply;
+    }
+
+    /**
+     * Visits each inode that differs between two snapshots, in ascending order. EPERM without the
+     * right, ESTALE if one of them is deleted meanwhile.
+     *
+     * @param to the number of a younger snapshot; 0: the live volume, which may change between two
+     *     pages
+     */
+    public void diff(int from, int to, Consumer<InodeChange> each) {
+        long after = 0;
+        do {
+            var request =
+                    DiffRequest.newBuilder()
+                            .setVolume(session.volume().getName())
+                            .setFrom(from)
+                            .setTo(to)
+                            .setAfter(after)
+                            .build();
+            DiffReply page = session.call(RpcMethod.DIFF, _ -> request, DiffReply.parser());
+            requireSuccess(page.getErrno(), page.getMessage());
+            PathDecoder decoder = names.decoder();
+            page.getChangesList().forEach(change -> each.accept(decoder.decode(change)));
+            after = page.getNext();
+        } while (after != 0);
     }
 
     private static void requireSuccess(int errno, String message) {

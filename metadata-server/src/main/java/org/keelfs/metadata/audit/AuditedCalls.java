@@ -24,6 +24,8 @@ import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
+import org.keelfs.wire.proto.ChangeProto.DiffRequest;
+import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 import org.keelfs.wire.proto.MetadataProto.BackupRequest;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
@@ -109,6 +111,8 @@ public final class AuditedCalls {
             case RenewRequest _, LayoutRequest _, OpenPackRequest _, CommitPackRequest _ -> true;
             case VolumeRequest r -> !r.hasCreate();
             case FsckRequest r -> r.getRun() != 0;
+            case DiffRequest r -> r.getAfter() != 0;
+            case WatchRequest r -> r.getRing() != 0;
             case BackupRequest r -> r.getOffset() != 0;
             case ChangeNodeRequest r -> r.getWaits();
             case AuditReadRequest r -> r.hasCursor();

@@ -1,0 +1,49 @@
+package org.keelfs.metadata.snapshot;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.wire.proto.ChangeProto.DiffReply;
+import org.keelfs.wire.proto.ChangeProto.DiffRequest;
+
+/**
+ * Answers the calls that ask what has changed. An answer shows only what is durable. Confined to
+ * the service's executor.
+ *
+ * @param readers run the scans of layers
+ */
+public record ChangeService(MetadataLog log, Executor readers) {
+    /** Adds the calls that this service answers. */
+    public void addTo(RpcRoutes routes) {
+        routes.add(
+                RpcMethod.DIFF,
+                DiffRequest.parser(),
+                (rpc, request) ->
+                        SnapshotService.answer(
+                                rpc,
+                                () -> diff(rpc, request),
+                                e ->
+                                        DiffReply.newBuilder()
+                                                .setErrno(e.errno().number())
+                                                .setMessage(String.valueOf(e.getMessage()))
+                                                .build()));
+    }
+
+    private VolumeRow managed(RpcRequest rpc, String volume) {
+        return log.read(tables -> SnapshotService.managed(tables, rpc.peer().identity(), volume));
+    }
+
+    /** The first sync lets the page see all earlier changes. */
+    private CompletableFuture<DiffReply> diff(RpcRequest rpc, DiffRequest request) {
+        VolumeRow volume = managed(rpc, request.getVolume());
+        return log.syncRead()
+                .thenApplyAsync(
+                        _ -> log.readCommitted(tables -> DiffPage.read(tables, volume, request)),
+                        readers)
+                .thenCompose(page -> log.syncRead().thenApply(_ -> page));
+    }
+}
