@@ -41,7 +41,6 @@ final class PackedFileTest {
         cluster =
                 Cluster.builder()
                         .nodes(6)
-                        .setting("heartbeat-ms", "500")
                         .setting("capability-ms", "4000")
                         .start(directory.resolve("run"));
         cluster.environment().put("TWINS", directory.toString());
