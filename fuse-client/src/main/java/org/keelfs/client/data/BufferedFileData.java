@@ -6,8 +6,10 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -495,6 +497,12 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         return dirty;
     }
 
+    @Override
+    public NavigableMap<Long, byte[]> copyUnsent(InodeId inode, long from, int sectorsMax) {
+        FilePages file = files.get(inode);
+        return file == null ? new TreeMap<>() : file.copyUnsent(from, sectorsMax);
+    }
+
     /** Runs the action on the pages of an inode, which stay in memory until it ends. */
     private void pinned(InodeId inode, Consumer<FilePages> action) {
         FilePages file = pin(inode);
@@ -580,14 +588,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
     /** Drops clean sectors, but not their layouts, like a full cache. For tests. */
     void forgetClean(InodeId inode) {
-        FilePages file = pages(inode);
-        var freed = new FrameList(0);
-        try (var _ = file.lock.hold()) {
-            for (PageBlock block : List.copyOf(file.blocks.values())) {
-                var _ = file.dropIn(block, block.present & ~block.dirty, freed);
-            }
-        }
-        parts.cache().give(freed);
+        parts.cache().give(pages(inode).dropClean());
     }
 
     /** Stops ticking. Dirty sectors should have been flushed before. */

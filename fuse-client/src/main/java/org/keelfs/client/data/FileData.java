@@ -4,6 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -193,4 +194,12 @@ public interface FileData {
      * bytes were not written.
      */
     boolean abandon(InodeId inode);
+
+    /**
+     * Copies the dirty sectors, and all sectors in memory that reach behind the offset {@code
+     * from}. Returns them by offset. Never waits.
+     *
+     * @param sectorsMax the copy ends after so many sectors
+     */
+    NavigableMap<Long, byte[]> copyUnsent(InodeId inode, long from, int sectorsMax);
 }

@@ -471,4 +471,37 @@ final class FilePages {
             lastBlock = null;
         }
     }
+
+    /** Drops the clean sectors, and returns their frames. Takes the lock. */
+    FrameList dropClean() {
+        var freed = new FrameList(0);
+        try (var _ = lock.hold()) {
+            for (PageBlock block : List.copyOf(blocks.values())) {
+                var _ = dropIn(block, block.present & ~block.dirty, freed);
+            }
+        }
+        return freed;
+    }
+
+    /** See {@link FileData#copyUnsent}. Takes the lock. */
+    NavigableMap<Long, byte[]> copyUnsent(long from, int sectorsMax) {
+        var copies = new TreeMap<Long, byte[]>();
+        try (var _ = lock.hold()) {
+            for (PageBlock block : blocks.values()) {
+                for (long left = block.present;
+                        left != 0 && copies.size() < sectorsMax;
+                        left &= left - 1) {
+                    int index = Long.numberOfTrailingZeros(left);
+                    long offset = ((block.number << PageBlock.SHIFT) + index) * SECTOR;
+                    boolean isWanted = (block.dirty >>> index & 1) != 0 || offset > from - SECTOR;
+                    if (isWanted && block.frame(index) != PageBlock.HOLE) {
+                        var bytes = new byte[SECTOR];
+                        copyOut(offset, ByteBuffer.wrap(bytes));
+                        copies.put(offset, bytes);
+                    }
+                }
+            }
+        }
+        return copies;
+    }
 }

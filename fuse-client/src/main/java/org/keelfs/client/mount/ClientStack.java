@@ -29,7 +29,6 @@ import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.block.BlockParts;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.BufferedFileData;
-import org.keelfs.client.data.DataConfig;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
@@ -189,7 +188,7 @@ public final class ClientStack implements AutoCloseable {
         closers.push(io::close);
         this.data =
                 new BufferedFileData(
-                        dataConfig(),
+                        config.dataPath(session.volume().getChunkBytes()),
                         io,
                         keys,
                         names::areTruncationsKnownElseSend,
@@ -314,17 +313,6 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
-    private DataConfig dataConfig() {
-        return new DataConfig(
-                session.volume().getChunkBytes(),
-                config.writeBufferBytes(),
-                DataConfig.DIRTY_BYTES_FIRST,
-                config.cleanCacheBytes(),
-                config.dirtyAgeMs(),
-                DataConfig.READ_AHEAD_BYTES_MAX,
-                config.operationTimeoutMs());
-    }
-
     private MountInspector newInspector(String directory, Activity activity, ChunkIo io) {
         var reasons =
                 new WaitReasons(
@@ -383,6 +371,11 @@ public final class ClientStack implements AutoCloseable {
     /** Tells what happens on this mount. */
     public MountInspector inspector() {
         return inspector;
+    }
+
+    /** {@link PlainNames#path}. */
+    String path(InodeId inode) {
+        return plainNames.path(inode);
     }
 
     /** A new packer. The caller closes it. */

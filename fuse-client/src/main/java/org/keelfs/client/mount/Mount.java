@@ -78,12 +78,14 @@ public final class Mount {
                         : KernelMount.prepare(dir, options);
         ClientStack stack =
                 ClientStack.open(config, dir.toString(), mount.activity(), mount.cache());
+        var lostAndFound = new LostAndFound(stack, mount.cache());
         var ended = new CountDownLatch(1);
         var stopping = new AtomicBoolean();
         int[] code = {CLEAN};
         Thread hook = new Thread(() -> stop(mount, stack, ended, stopping, code), "keelfs-stop");
         try {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
+            lostAndFound.start();
             mount.start(forKernel(stack.fileSystem(), mount), stack.inspector());
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateKeeper renews the certificate.
@@ -93,6 +95,7 @@ public final class Mount {
                 // The mount's own threads serve.
             }
             LOG.info("Unmounted {}", dir);
+            lostAndFound.stop();
             code[0] = finish(stack, config.stateDir());
         } catch (RuntimeException e) {
             stack.close();

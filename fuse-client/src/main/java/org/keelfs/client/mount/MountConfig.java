@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Set;
 import org.keelfs.client.api.AccessRule;
+import org.keelfs.client.data.DataConfig;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
 
@@ -114,5 +115,17 @@ public record MountConfig(
             throw new IllegalArgumentException(
                     "setting 'adapter': '" + adapter + "' is neither kernel nor jnr");
         }
+    }
+
+    /** The limits of the data path, for a volume with chunks of this size. */
+    DataConfig dataPath(int chunkBytes) {
+        return new DataConfig(
+                chunkBytes,
+                writeBufferBytes,
+                DataConfig.DIRTY_BYTES_FIRST,
+                cleanCacheBytes,
+                dirtyAgeMs,
+                DataConfig.READ_AHEAD_BYTES_MAX,
+                operationTimeoutMs);
     }
 }

@@ -46,6 +46,8 @@ final class Recalls implements RecallTarget {
     private final WriteBacks writeBacks;
     private final DirectoryDelegation delegation;
 
+    final LostFiles lostFiles;
+
     Recalls(
             NamespaceWriter writer,
             MetadataCache cache,
@@ -61,6 +63,7 @@ final class Recalls implements RecallTarget {
         this.kernelNames = kernelNames;
         this.delegation = delegation;
         this.writeBacks = writeBacks;
+        this.lostFiles = new LostFiles(cache, data);
     }
 
     /** Under READ, programs could store into pages of a writable handle without a WRITE lease. */
@@ -268,6 +271,9 @@ final class Recalls implements RecallTarget {
     public void onLost(InodeId inode) {
         FileState state = states.ifPresent(inode);
         if (state != null) {
+            if (state.ownedOrNull() instanceof OwnedFile file) {
+                lostFiles.keep(inode, file.size());
+            }
             // From now on a writer notices the loss, and drops the bytes that it still adds.
             state.lose();
         }

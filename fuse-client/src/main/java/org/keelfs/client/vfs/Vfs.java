@@ -186,6 +186,10 @@ public final class Vfs implements FileSystem {
         return packed;
     }
 
+    public LostFiles lostFiles() {
+        return recalls.lostFiles;
+    }
+
     public InodePermissions permissions() {
         return permissions;
     }

@@ -72,7 +72,8 @@ final class MountFaultTest {
     @Test
     void aStoppedWriterIsWaitedOutAndItsProgramsAreToldWhatIsLost() throws InterruptedException {
         shell("echo kept > $A/kept; sync $A/kept; echo base > $A/f; sync $A/f").orThrow();
-        // The pages of f are dirty in mount 2 when it stops.
+        shell("head -c 3M /dev/zero > $A/big; chown 1001:1002 $A/big; sync $A/big").orThrow();
+        // The pages of f and big are dirty in mount 2 when it stops.
         Background program =
                 inBackground(
                         """
@@ -80,6 +81,8 @@ final class MountFaultTest {
                         # A child that ends closes what it inherits: that takes the error from nobody. Each open
                         # file description is told once, also the one opened after the loss.
                         perl -MIO::Handle -e 'open(F, "+<", "$ARGV[0]/f"); syswrite(F, "lost");
+                            open(BIG, "+<", "$ARGV[0]/big"); sysseek(BIG, 5000, 0); syswrite(BIG, "mine");
+                            sysseek(BIG, 0, 2); syswrite(BIG, "end");
                             open(R, ">", "$ARGV[1]/ready"); close(R);
                             for (1..1200) { last if -e "$ARGV[1]/go"; select(undef, undef, undef, 0.05); }
                             if (fork() == 0) { exit; } wait; open(G, ">>", "$ARGV[0]/f");
@@ -99,6 +102,7 @@ final class MountFaultTest {
             long beganNs = System.nanoTime();
             shell("echo new > $B/f; sync $B/f").orThrow();
             waitedMs = (System.nanoTime() - beganNs) / 1_000_000;
+            shell("echo theirs | dd of=$B/big conv=notrunc,fsync status=none").orThrow();
             assertEquals("on\n", others.join(SHELL).orThrow());
         } finally {
             cluster.resume("mount2");
@@ -111,6 +115,33 @@ final class MountFaultTest {
                 program.join(SHELL).orThrow());
         assertEquals("new\nnew\n", shell("cat $A/f $B/f").orThrow());
         assertTrue(cluster.log("metadata1").contains("is evicted"), "an eviction in the log");
+        bothSidesOfTheConflictExist();
+    }
+
+    /** The evicted mount waits for the names itself: its kernel must not keep their absence. */
+    private void bothSidesOfTheConflictExist() {
+        Cluster.await(
+                SHELL, "lost+found", () -> shell("ls $A/lost+found/*/*-{f,big}").exitCode() == 0);
+        String kept =
+                shell(
+                                """
+                cd $B/lost+found/$(uname -n)-*Z; stat -c '%a %u' .. .; cat *-f
+                stat -c '%a %u:%g %s %b' *-big; tr -d '\\0' < *-big; echo; tr -d '\\0' < $B/big
+                getfattr -d *-big | grep ^user
+                """)
+                        .orThrow();
+        assertEquals(
+                """
+                700 0
+                700 0
+                lost
+                600 1001:1002 3145731 16
+                mineend
+                theirs
+                user.keelfs.path="/big"
+                user.keelfs.ranges="4096+4096 3145728+3"
+                """,
+                kept);
     }
 
     /** Ctrl-C during {@code command > file}, while the metadata server does not answer. */

@@ -1,0 +1,350 @@
+package org.keelfs.client.mount;
+
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
+import org.keelfs.client.api.AttributeChange;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.Entry;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.lease.KernelCache;
+import org.keelfs.client.vfs.LostFiles;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.RowRepair;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Stores the unsent bytes of an evicted mount as sparse files in lost+found/HOST-TIME, with the
+ * rights of its next session. One thread does the work. A file gets its name when it is durable.
+ */
+final class LostAndFound {
+    private static final Logger LOG = LoggerFactory.getLogger(LostAndFound.class);
+
+    private static final Name PATH = Name.of("user.keelfs.path");
+    private static final Name RANGES = Name.of("user.keelfs.ranges");
+
+    private static final DateTimeFormatter TIME =
+            DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
+    /** The old directories protected the file too. So only one user may enter the new ones. */
+    private static final int DIRECTORY_MODE = 0700;
+
+    private static final int FILE_MODE = 0600;
+
+    /** Files that are lost within this time share a directory. */
+    private static final Duration TOGETHER = Duration.ofSeconds(10);
+
+    /** Pause after a server has not answered. */
+    private static final Duration RETRY = Duration.ofSeconds(2);
+
+    /** Time for the rest when the mount ends. {@code down} has no more to spare. */
+    private static final Duration END = Duration.ofSeconds(5);
+
+    private static final Duration POLL = Duration.ofMillis(20);
+
+    /** So many ranges fit into an extended attribute. SEEK_DATA finds all. */
+    private static final int RANGES_MAX = 1_500;
+
+    /** Leaves room for two numbers in the new name. */
+    private static final int OLD_NAME_BYTES_MAX = 200;
+
+    private final ClientStack stack;
+    private final FileSystem files;
+    private final LostFiles lost;
+    private final KernelCache kernel;
+    private final Thread thread = Thread.ofVirtual().name("keelfs-lost").unstarted(this::run);
+
+    /** The time in the name of the latest directory. Confined to the thread. */
+    private Instant evicted = Instant.EPOCH;
+
+    /** A directory and its path for the log. */
+    private record Place(InodeId inode, String path) {}
+
+    LostAndFound(ClientStack stack, KernelCache kernel) {
+        this.stack = stack;
+        this.files = stack.fileSystem();
+        this.lost = stack.vfs().lostFiles();
+        this.kernel = kernel;
+    }
+
+    void start() {
+        lost.begin();
+        thread.start();
+    }
+
+    /** Waits a short time for the files that are left, and gives up the rest. */
+    void stop() {
+        long beganNs = System.nanoTime();
+        while (lost.heldBytes() > 0 && System.nanoTime() - beganNs < END.toNanos()) {
+            LockSupport.parkNanos(POLL.toNanos());
+        }
+        if (lost.heldBytes() > 0) {
+            LOG.error("{} unsent bytes have not reached lost+found", lost.heldBytes());
+        }
+        thread.interrupt();
+    }
+
+    private void run() {
+        try {
+            while (true) {
+                LostFiles.LostFile file = lost.take();
+                if (tryKeep(file)) {
+                    lost.release(file);
+                } else {
+                    lost.putBack(file);
+                    LockSupport.parkNanos(RETRY.toNanos());
+                }
+            }
+        } catch (InterruptedException _) {
+            LOG.debug("The mount ends");
+        }
+    }
+
+    /** Returns false when the file needs another attempt: a missing answer is no refusal. */
+    private boolean tryKeep(LostFiles.LostFile file) {
+        String path = stack.path(file.inode());
+        try {
+            LOG.warn(
+                    "The unsent bytes of {} are kept in {}",
+                    Printable.of(path),
+                    Printable.of(keep(file, path)));
+        } catch (FsException e) {
+            if (e.errno() == Errno.EINTR) {
+                Thread.currentThread().interrupt();
+                return false;
+            }
+            if (e.errno() == Errno.EIO || e.errno() == Errno.ESTALE) {
+                LOG.debug("{} waits for lost+found: {}", file.inode(), e.getMessage());
+                return false;
+            }
+            LOG.error(
+                    "The unsent bytes of {} cannot be kept: {}",
+                    Printable.of(path),
+                    e.getMessage());
+        }
+        return true;
+    }
+
+    /** Returns the path of the new file. */
+    private String keep(LostFiles.LostFile file, String path) {
+        // This call waits for the next session, whose rights count.
+        var _ = files.getAttributes(call(Caller.ROOT), InodeId.ROOT);
+        Call call = call(writer(file.known()));
+        if (file.time().isAfter(evicted.plus(TOGETHER))) {
+            evicted = file.time();
+        }
+        Place place = place(call, file.inode());
+        Created created = files.createUnnamed(call, place.inode, FILE_MODE, OpenFlags.WRITE_ONLY);
+        InodeId inode = created.entry().attributes().inode();
+        long handle = created.opened().handle();
+        try {
+            file.sectors().forEach((offset, bytes) -> write(call, inode, handle, offset, bytes));
+            files.setXattr(call, inode, PATH, path.getBytes(StandardCharsets.UTF_8), 0, false);
+            files.setXattr(
+                    call,
+                    inode,
+                    RANGES,
+                    ranges(file.sectors()).getBytes(StandardCharsets.US_ASCII),
+                    0,
+                    false);
+            files.fsync(call, inode, handle, false);
+            if (file.known() instanceof Attributes old && !files.rights().isLimited()) {
+                giveToOwner(call, inode, old);
+            }
+            Name name = link(call, inode, place.inode, name(file.inode(), path));
+            files.fsyncDirectory(call, place.inode, 0, false);
+            return place.path + "/" + name;
+        } finally {
+            files.release(call, inode, handle, 0, false);
+        }
+    }
+
+    private static Call call(Caller caller) {
+        return new Call(caller, 0, 0, true);
+    }
+
+    /**
+     * A limited host acts as the owner of the file. It would otherwise act as nobody, whose files
+     * many users can read. The calls of a person always have her as their caller.
+     */
+    private Caller writer(@Nullable Attributes known) {
+        SessionRights rights = files.rights();
+        if (!rights.isLimited() || rights.isPerson()) {
+            return Caller.ROOT;
+        }
+        if (known == null || known.uid() == 0 || !rights.hasUid(known.uid())) {
+            throw new FsException(Errno.EPERM, "this host may not act as the owner of the file");
+        }
+        return new Caller(known.uid(), known.gid(), new int[0]);
+    }
+
+    /**
+     * The directory HOST-TIME, in the topmost directory above the file that the caller may write.
+     */
+    private Place place(Call call, InodeId file) {
+        var candidates = new ArrayList<>(List.of(InodeId.ROOT));
+        candidates.addAll(lost.ancestors(file));
+        for (InodeId top : candidates) {
+            try {
+                if (stack.mayWrite(call, top)) {
+                    var above = new Place(top, top.equals(InodeId.ROOT) ? "" : stack.path(top));
+                    return directory(
+                            call,
+                            directory(call, above, topName(call, top)),
+                            Host.name() + "-" + TIME.format(evicted));
+                }
+            } catch (FsException e) {
+                if (e.errno() == Errno.EIO || e.errno() == Errno.EINTR) {
+                    throw e;
+                }
+                LOG.debug("{} takes no lost+found: {}", top, e.getMessage());
+            }
+        }
+        throw new FsException(Errno.EACCES, "no directory above the file takes a lost+found");
+    }
+
+    /** In a shared directory each user gets a name of their own. */
+    private String topName(Call call, InodeId top) {
+        SessionRights rights = files.rights();
+        String name = RowRepair.LOST_AND_FOUND.toString();
+        if (!rights.isLimited()) {
+            return name;
+        }
+        int uid =
+                rights.isPerson() ? rights.uids().ranges().getFirst().first() : call.caller().uid();
+        return files.getAttributes(call, top).attributes().uid() == uid
+                ? name
+                : name + "-" + Integer.toUnsignedString(uid);
+    }
+
+    /** Finds or makes a directory. */
+    private Place directory(Call call, Place parent, String text) {
+        Name name = Name.of(text);
+        Entry entry;
+        try {
+            entry = files.lookup(call, parent.inode, name);
+        } catch (FsException e) {
+            if (e.errno() != Errno.ENOENT) {
+                throw e;
+            }
+            entry = makeDirectory(call, parent.inode, name);
+        }
+        FsException.require(
+                entry.attributes().isDirectory(), Errno.ENOTDIR, text + " is no directory");
+        return new Place(entry.attributes().inode(), parent.path + "/" + text);
+    }
+
+    private Entry makeDirectory(Call call, InodeId parent, Name name) {
+        try {
+            return files.makeDirectory(call, parent, name, DIRECTORY_MODE);
+        } catch (FsException e) {
+            if (e.errno() != Errno.EEXIST) {
+                throw e;
+            }
+            return files.lookup(call, parent, name);
+        } finally {
+            tellKernel(parent, name);
+        }
+    }
+
+    private void write(Call call, InodeId inode, long handle, long offset, byte[] bytes) {
+        // A write is short at the end of a quota. The next one throws.
+        for (int done = 0; done < bytes.length; ) {
+            done +=
+                    files.write(
+                            call,
+                            inode,
+                            handle,
+                            offset + done,
+                            ByteBuffer.wrap(bytes, done, bytes.length - done).slice(),
+                            OpenFlags.WRITE_ONLY,
+                            false,
+                            false);
+        }
+    }
+
+    /** A file that exceeds its owner's quota stays root's. */
+    private void giveToOwner(Call call, InodeId inode, Attributes old) {
+        try {
+            var _ =
+                    files.setAttributes(
+                            call,
+                            inode,
+                            new AttributeChange(
+                                    null, old.uid(), old.gid(), null, null, null, null, 0, false));
+        } catch (FsException e) {
+            if (e.errno() != Errno.EDQUOT) {
+                throw e;
+            }
+        }
+    }
+
+    /** The old number of the file and its last name. */
+    private static String name(InodeId inode, String path) {
+        String old = path.substring(path.lastIndexOf('/') + 1);
+        boolean fits = path.startsWith("/") && Name.of(old).length() <= OLD_NAME_BYTES_MAX;
+        return Long.toUnsignedString(inode.value()) + (fits ? "-" + old : "");
+    }
+
+    /** Replaces no file: the same file may be lost twice. */
+    private Name link(Call call, InodeId inode, InodeId directory, String wanted) {
+        for (int count = 1; ; count++) {
+            Name name = Name.of(count == 1 ? wanted : wanted + "." + count);
+            try {
+                var _ = files.link(call, inode, directory, name);
+                return name;
+            } catch (FsException e) {
+                if (e.errno() != Errno.EEXIST) {
+                    throw e;
+                }
+            } finally {
+                tellKernel(directory, name);
+            }
+        }
+    }
+
+    /** The kernel has not made this change, and no recall tells it. */
+    private void tellKernel(InodeId directory, Name name) {
+        boolean _ = kernel.invalidateData(directory, 0, 0);
+        kernel.expireNames(directory, List.of(name));
+    }
+
+    /** OFFSET+LENGTH in bytes for each range, with spaces between them. */
+    private static String ranges(NavigableMap<Long, byte[]> sectors) {
+        var lengths = new TreeMap<Long, Long>();
+        sectors.forEach(
+                (offset, bytes) -> {
+                    Map.Entry<Long, Long> last = lengths.lastEntry();
+                    boolean follows = last != null && last.getKey() + last.getValue() == offset;
+                    lengths.merge(
+                            follows ? lengths.lastKey() : offset, (long) bytes.length, Long::sum);
+                });
+        return lengths.entrySet().stream()
+                .limit(RANGES_MAX)
+                .map(range -> range.getKey() + "+" + range.getValue())
+                .collect(Collectors.joining(" ", "", lengths.size() > RANGES_MAX ? " ..." : ""));
+    }
+}

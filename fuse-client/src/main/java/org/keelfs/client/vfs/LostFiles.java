@@ -1,0 +1,123 @@
+package org.keelfs.client.vfs;
+
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.client.cache.CachedInode;
+import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.data.FileData;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SectorRun;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies of the bytes that this mount could not send before it lost their lease (DESIGN, "Leases").
+ * They wait here for their place in lost+found. Thread-safe.
+ */
+public final class LostFiles {
+    private static final Logger LOG = LoggerFactory.getLogger(LostFiles.class);
+
+    /** 64 MiB of heap: a full write buffer of the usual size. */
+    private static final int SECTORS_MAX = 16_384;
+
+    private final MetadataCache cache;
+    private final FileData data;
+    private final BlockingQueue<LostFile> waiting = new LinkedBlockingQueue<>();
+
+    /** Sectors that may still be copied. A client without lost+found has no room. */
+    private final AtomicInteger room = new AtomicInteger();
+
+    /**
+     * The unsent bytes of one file.
+     *
+     * @param known the last attributes of the file, or null
+     * @param sectors by offset; the last one ends with the file
+     */
+    public record LostFile(
+            InodeId inode,
+            @Nullable Attributes known,
+            NavigableMap<Long, byte[]> sectors,
+            Instant time) {}
+
+    LostFiles(MetadataCache cache, FileData data) {
+        this.cache = cache;
+        this.data = data;
+    }
+
+    /** Keeps copies from now on. Called once. */
+    public void begin() {
+        room.set(SECTORS_MAX);
+    }
+
+    /** Copies what a file loses with its WRITE lease. Never waits for I/O. */
+    synchronized void keep(InodeId inode, long size) {
+        CachedInode cached = cache.inode(inode);
+        Attributes known = cached == null ? null : cached.attributes();
+        if (known != null && known.linkCount() == 0) {
+            return;
+        }
+        // Stored bytes are lost too if the server's size does not cover them.
+        long from = known != null && known.size() < size ? known.size() : Long.MAX_VALUE;
+        int sectorsMax = room.get();
+        NavigableMap<Long, byte[]> sectors = data.copyUnsent(inode, from, sectorsMax + 1);
+        if (sectors.size() > sectorsMax) {
+            LOG.error("{}: no room to keep its unsent bytes for lost+found", inode);
+            return;
+        }
+        sectors.tailMap(size, true).clear();
+        if (!sectors.isEmpty()) {
+            Map.Entry<Long, byte[]> last = sectors.lastEntry();
+            sectors.put(
+                    last.getKey(),
+                    Arrays.copyOf(
+                            last.getValue(),
+                            (int) Math.min(last.getValue().length, size - last.getKey())));
+            room.addAndGet(-sectors.size());
+            waiting.add(new LostFile(inode, known, sectors, Instant.now()));
+        }
+    }
+
+    /** Waits for the next file. The caller passes it to {@link #putBack} or {@link #release}. */
+    public LostFile take() throws InterruptedException {
+        return waiting.take();
+    }
+
+    /** The file waits for another attempt, behind all others. */
+    public void putBack(LostFile file) {
+        waiting.add(file);
+    }
+
+    /** The file is stored or given up. */
+    public void release(LostFile file) {
+        room.addAndGet(file.sectors.size());
+    }
+
+    /** Bytes that are not released yet, in whole sectors. Only after {@link #begin}. */
+    public long heldBytes() {
+        return (long) (SECTORS_MAX - room.get()) * SectorRun.SECTOR_BYTES;
+    }
+
+    /** The last known directories above a file, from the top down, without the root. */
+    public List<InodeId> ancestors(InodeId inode) {
+        var found = new LinkedHashSet<InodeId>();
+        MetadataCache.LastSeen seen = cache.lastSeen(inode);
+        while (seen != null) {
+            InodeId parent = seen.parent();
+            seen = cache.lastSeen(parent);
+            // Outdated names may form a cycle.
+            if (seen != null && !found.add(parent)) {
+                break;
+            }
+        }
+        return List.copyOf(found.reversed());
+    }
+}
