@@ -164,9 +164,9 @@ public class ReplicaRegister<R> {
     }
 
     /**
-     * Contents of the origin, taken from this node's replica of it: some STAGEs and then an INSTALL
-     * in the copy's created epoch. The floor does not matter: the request that wants the copy is
-     * above it.
+     * Contents of the origin, taken from this node's replica of it: any number of STAGEs and then
+     * an INSTALL in the copy's created epoch. The floor does not matter: the request that wants the
+     * copy is above it.
      *
      * @param first whether this is the first step. At later steps an unknown copy was dropped
      */

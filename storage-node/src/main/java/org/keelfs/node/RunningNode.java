@@ -118,7 +118,7 @@ public final class RunningNode implements AutoCloseable {
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
             var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);
-            var copier = new CopyOnWrite(store, index, pool, copying, onFatal);
+            var copier = new CopyOnWrite(store, index, copying, onFatal);
             this.sectors =
                     new SectorService(
                             store, index, verifier, clock, pool, readers, copier, onFatal);

@@ -22,6 +22,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.placement.FamilyMoves;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -70,6 +71,7 @@ public final class Healer {
     private final MoveDriver driver;
     private final PackHealer packs;
     private final LostRanges lostRanges = new LostRanges();
+    private final FamilyMoves families = new FamilyMoves();
     private final HealingProgress progress = new HealingProgress();
 
     private final Set<ChunkId> moving = new LinkedHashSet<>();
@@ -254,7 +256,11 @@ public final class Healer {
 
     private MoveChooser chooser(long nowNs) {
         return new MoveChooser(
-                nodes.allNodes(nowNs), nodes.candidates(nowNs), leaving, nodes.replacements());
+                nodes.allNodes(nowNs),
+                nodes.candidates(nowNs),
+                leaving,
+                nodes.replacements(),
+                families);
     }
 
     /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
@@ -299,6 +305,12 @@ public final class Healer {
         }
         if (wish == null) {
             retryNs.values().removeIf(retry -> nowNs - retry >= 0);
+            if (families.count() > 0) {
+                round.retrySoon();
+            }
+            if (round.endsWalk()) {
+                families.onWalked();
+            }
             dueNs = nowNs + round.pauseNs();
             if (!round.isUnfinished() && packs.isSettled()) {
                 progress.end();
@@ -340,10 +352,14 @@ public final class Healer {
         if (row == null || !round.canMove(row, chooser)) {
             return; // The chunk or the nodes have changed since the walk.
         }
+        var move = Objects.requireNonNull(chooser.choose(row));
+        if (chooser.urgency(row) == MoveChooser.FILL) {
+            families.onMove(row, move);
+        }
         Long retry = retryNs.get(chunk);
         boolean waits = moving.contains(chunk) || (retry != null && nowNs - retry < 0);
         if (!waits && row.isMovable()) {
-            move(row, chooser);
+            move(row, move);
             return;
         }
         round.retrySoon();
@@ -356,8 +372,7 @@ public final class Healer {
         }
     }
 
-    private void move(ChunkRow row, MoveChooser chooser) {
-        var move = Objects.requireNonNull(chooser.choose(row.replicas(), row.id().value()));
+    private void move(ChunkRow row, MoveChooser.Move move) {
         round.retrySoon();
         progress.begin(clock.nanoTime());
         nodes.notePlaced(new ReplicaSet(List.of(move.target())));

@@ -74,6 +74,11 @@ final class HealingRound {
         return cutAt == null || nodesChanged ? new HealingRound() : new HealingRound(cutAt, needs);
     }
 
+    /** Whether this round ends a walk over all chunks. */
+    boolean endsWalk() {
+        return cutAt == null;
+    }
+
     /**
      * A node has come or gone. Chunks that were left out may move now, so the next round walks all.
      */
@@ -99,7 +104,7 @@ final class HealingRound {
     void onRows(List<ChunkRow> rows, boolean end, MoveChooser chooser) {
         for (ChunkRow row : rows) {
             if (canMove(row, chooser)) {
-                add(new PendingMove(chooser.urgency(row.replicas()), row.id()));
+                add(new PendingMove(chooser.urgency(row), row.id()));
             }
             last = row.id().value();
         }
@@ -150,11 +155,11 @@ final class HealingRound {
 
     /** Whether a replica has to move and can. Notes the help that the chunk needs. */
     boolean canMove(ChunkRow row, MoveChooser chooser) {
-        int urgency = chooser.urgency(row.replicas());
+        int urgency = chooser.urgency(row);
         if (urgency >= MoveChooser.NONE) {
             return false;
         }
-        Obstacle obstacle = chooser.obstacle(row.replicas());
+        Obstacle obstacle = chooser.obstacle(row);
         if (obstacle == Obstacle.NO_MAJORITY) {
             needs = "a node with another replica of " + row.id() + " has to come back";
         } else if (obstacle == Obstacle.NO_TARGET && urgency < MoveChooser.RACK) {

@@ -218,6 +218,7 @@ final class MoveDriver {
         var order =
                 MoveChunkRequest.newBuilder()
                         .setChunk(row.id().value())
+                        .setFamily(row.keyId())
                         .setSectors(CHUNK_SECTORS_MAX)
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)

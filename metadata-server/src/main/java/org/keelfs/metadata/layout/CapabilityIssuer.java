@@ -77,6 +77,9 @@ public final class CapabilityIssuer {
                         .setExpiresMs(
                                 serverTimeMs() + (session == 0 ? lifeMs : lifeMs(row, rights)));
         row.replicas().nodes().forEach(node -> capability.addMembers(node.value()));
+        if (row.keyId() != row.id().value()) {
+            capability.setFamily(row.keyId());
+        }
         if (hint != null) {
             capability.setHint(encode(hint));
         }

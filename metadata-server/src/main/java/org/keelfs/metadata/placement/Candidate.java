@@ -33,4 +33,10 @@ public record Candidate(
     double fill() {
         return totalBytes == 0 ? 0 : 1 - (double) freeBytes / totalBytes;
     }
+
+    /** The node with an empty disk and no load. */
+    Candidate unused() {
+        return new Candidate(
+                node, rack, hostname, Math.max(totalBytes, FREE_BYTES_MIN), totalBytes, 0, alive);
+    }
 }

@@ -10,6 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
+import org.keelfs.namespace.ChunkRow;
 
 /**
  * Decides which chunks have a replica that must move, which of them is the most urgent one, and
@@ -36,6 +37,9 @@ public final class MoveChooser {
     /** The used shares of two disks may differ by this. */
     static final double FILL_DIFFERENCE_MAX = 0.05;
 
+    /** The space that a family is assumed to take: some days of snapshots of a busy chunk. */
+    private static final long FAMILY_BYTES = 1L << 30;
+
     private final Map<NodeId, Candidate> nodes = new HashMap<>();
 
     /** The emptiest disk first. */
@@ -44,6 +48,10 @@ public final class MoveChooser {
     private final Set<NodeId> leaving;
     private final Map<NodeId, NodeId> replacements;
     private final Spread available;
+    private final FamilyMoves families;
+
+    /** Families on their way. More could make the emptier disk the fuller one. */
+    private final long familiesMax;
 
     /** Urgency by replica set. There are far fewer sets than chunks. */
     private final Map<ReplicaSet, Integer> known = new HashMap<>();
@@ -78,6 +86,19 @@ public final class MoveChooser {
             Collection<Candidate> usable,
             Set<NodeId> leaving,
             Map<NodeId, NodeId> replacements) {
+        this(all, usable, leaving, replacements, new FamilyMoves());
+    }
+
+    /** The same while some families are on their way to emptier disks. */
+    public MoveChooser(
+            Collection<Candidate> all,
+            Collection<Candidate> usable,
+            Set<NodeId> leaving,
+            Map<NodeId, NodeId> replacements,
+            FamilyMoves families) {
+        this.families = families;
+        long smallest = usable.stream().mapToLong(Candidate::totalBytes).min().orElse(0);
+        this.familiesMax = Math.max(1, (long) (smallest * FILL_DIFFERENCE_MAX) / FAMILY_BYTES);
         all.forEach(node -> nodes.put(node.node(), node));
         this.usable =
                 usable.stream()
@@ -92,6 +113,43 @@ public final class MoveChooser {
     /** How soon a replica of a chunk on these nodes has to move. */
     public int urgency(ReplicaSet replicas) {
         return known.computeIfAbsent(replicas, this::urgencyOf);
+    }
+
+    /** The same for one chunk. Rebalancing moves whole families, and few at a time. */
+    public int urgency(ChunkRow row) {
+        int urgency = urgency(row.replicas());
+        if (urgency < FILL || !FamilyMoves.hasRelatives(row)) {
+            return urgency;
+        }
+        if (families.of(row) != null) {
+            return following(row) == null ? NONE : FILL;
+        }
+        return families.count() < familiesMax ? urgency : NONE;
+    }
+
+    /** The move by which a chunk follows its family, or null. */
+    private @Nullable Move following(ChunkRow row) {
+        Move move = families.of(row);
+        if (move == null
+                || urgency(row.replicas()) < FILL
+                || !row.replicas().contains(move.out())
+                || row.replicas().contains(move.target())) {
+            return null;
+        }
+        List<Candidate> members = members(row.replicas());
+        boolean possible =
+                members.stream().allMatch(Candidate::alive)
+                        && usable.stream()
+                                .anyMatch(
+                                        c ->
+                                                c.node().equals(move.target())
+                                                        && !new Spread(members)
+                                                                .isWiderThan(
+                                                                        with(
+                                                                                members,
+                                                                                move.out(),
+                                                                                c)));
+        return possible ? move : null;
     }
 
     private int urgencyOf(ReplicaSet replicas) {
@@ -114,6 +172,11 @@ public final class MoveChooser {
         return obstacles.computeIfAbsent(replicas, this::obstacleOf);
     }
 
+    /** The same for one chunk. */
+    public Obstacle obstacle(ChunkRow row) {
+        return following(row) == null ? obstacle(row.replicas()) : Obstacle.NONE;
+    }
+
     private Obstacle obstacleOf(ReplicaSet replicas) {
         if (members(replicas).stream().filter(Candidate::alive).count() < replicas.majority()) {
             return Obstacle.NO_MAJORITY;
@@ -129,6 +192,27 @@ public final class MoveChooser {
      * @return null when no move makes it better
      */
     public @Nullable Move choose(ReplicaSet replicas, long seed) {
+        return choose(replicas, seed, usable);
+    }
+
+    /**
+     * The same for one chunk. The members of a family get the same node, where they share sectors.
+     * So only the size of a disk weighs for them: free space and load change with each move.
+     */
+    public @Nullable Move choose(ChunkRow row) {
+        if (!FamilyMoves.hasRelatives(row)) {
+            return choose(row.replicas(), row.id().value());
+        }
+        Move following = following(row);
+        return following != null
+                ? following
+                : choose(
+                        row.replicas(),
+                        row.keyId(),
+                        usable.stream().map(Candidate::unused).toList());
+    }
+
+    private @Nullable Move choose(ReplicaSet replicas, long seed, List<Candidate> targets) {
         List<Candidate> members = members(replicas);
         for (NodeId out : leaving) {
             if (replicas.contains(out)) {
@@ -140,13 +224,13 @@ public final class MoveChooser {
                                                 c.node().equals(wanted)
                                                         && !Placement.isAmong(members, c))
                                 .findFirst()
-                                .orElseGet(() -> another(members, out, seed));
+                                .orElseGet(() -> another(targets, members, out, seed));
                 return target == null ? null : new Move(out, target.node());
             }
         }
         var spread = new Spread(members);
         for (Candidate out : members) {
-            Candidate target = another(members, out.node(), seed);
+            Candidate target = another(targets, members, out.node(), seed);
             if (target != null && with(members, out.node(), target).isWiderThan(spread)) {
                 return new Move(out.node(), target.node());
             }
@@ -183,8 +267,9 @@ public final class MoveChooser {
         return replicas.nodes().stream().map(nodes::get).filter(Objects::nonNull).toList();
     }
 
-    private @Nullable Candidate another(List<Candidate> members, NodeId out, long seed) {
-        return Placement.another(without(usable, out), without(members, out), seed);
+    private static @Nullable Candidate another(
+            List<Candidate> targets, List<Candidate> members, NodeId out, long seed) {
+        return Placement.another(without(targets, out), without(members, out), seed);
     }
 
     private static List<Candidate> without(List<Candidate> nodes, NodeId out) {

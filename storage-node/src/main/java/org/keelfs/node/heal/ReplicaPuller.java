@@ -489,7 +489,7 @@ public final class ReplicaPuller implements AutoCloseable {
                 onProgress.run();
             }
             synchronized (index.lock(chunk)) {
-                return input.take(chunk, values, new RecordsOnly(index));
+                return input.take(chunk, values, new RecordsOnly(index, order.getFamily()));
             }
         }
     }

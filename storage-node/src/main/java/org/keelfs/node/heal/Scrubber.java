@@ -2,6 +2,7 @@ package org.keelfs.node.heal;
 
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.BitSet;
 import java.util.LongSummaryStatistics;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -13,6 +14,7 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.index.ChunkIndex;
+import org.keelfs.node.store.CommonRun;
 import org.keelfs.node.store.LogPosition;
 import org.keelfs.node.store.RunWords;
 import org.keelfs.node.store.SectorStore;
@@ -141,7 +143,7 @@ public final class Scrubber implements AutoCloseable {
                 if (System.nanoTime() - plannedNs >= PLAN_NS) {
                     plan((double) left / Math.max(left, index.chunkCount()));
                 }
-                found += scrub(new ChunkId(chunk), this::checkInRound);
+                found += scrub(new ChunkId(chunk), scrubbedBefore(chunk), this::checkInRound);
                 progress = progress.past(chunk);
                 left = Math.max(1, left - 1);
             }
@@ -176,7 +178,7 @@ public final class Scrubber implements AutoCloseable {
      * @throws BudgetExceededException when there is no memory, or no file can be opened now
      */
     void scrubNow(ChunkId chunk) throws InterruptedException {
-        long _ = scrub(chunk, this::check);
+        long _ = scrub(chunk, new BitSet(), this::check);
     }
 
     /** Reads neighbouring sectors at a location of the log. Returns the number of damaged ones. */
@@ -184,9 +186,33 @@ public final class Scrubber implements AutoCloseable {
         long of(ChunkId chunk, int first, int count, long location) throws InterruptedException;
     }
 
-    private long scrub(ChunkId chunk, RunCheck check) throws InterruptedException {
+    /**
+     * The sectors that a chunk shares with its next older relative. The round has read them there.
+     */
+    private BitSet scrubbedBefore(long chunk) {
+        var families = index.families();
+        long family = families.familyOf(chunk);
+        var shared = new BitSet();
+        families.older(family, chunk)
+                .findFirst()
+                .ifPresent(
+                        older ->
+                                CommonRun.of(
+                                                families.runs(family, chunk),
+                                                families.runs(family, older))
+                                        .stream()
+                                        .filter(CommonRun::isShared)
+                                        .forEach(
+                                                common ->
+                                                        shared.set(
+                                                                common.run().first(),
+                                                                common.run().end())));
+        return shared;
+    }
+
+    private long scrub(ChunkId chunk, BitSet skipped, RunCheck check) throws InterruptedException {
         long found = 0;
-        int from = 0;
+        int from = skipped.nextClearBit(0);
         while (from < CHUNK_SECTORS_MAX) {
             long[] words = locations(chunk, SectorRun.between(from, CHUNK_SECTORS_MAX));
             if (words.length == 0) {
@@ -197,7 +223,9 @@ public final class Scrubber implements AutoCloseable {
             if (!RunWords.isHole(words, 0) && !RunWords.isDamaged(words, 0)) {
                 found += check.of(chunk, first, count, RunWords.location(words, 0));
             }
-            from = first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count);
+            from =
+                    skipped.nextClearBit(
+                            first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count));
         }
         return found;
     }
@@ -262,7 +290,18 @@ public final class Scrubber implements AutoCloseable {
         return location + (long) index * Payload.STORED_SECTOR_BYTES;
     }
 
+    /** Marks the sectors in all chunks that share them. */
     private long mark(ChunkId chunk, int first, int count, long location) {
+        var families = index.families();
+        long family = families.familyOf(chunk.value());
+        synchronized (families.lock(family)) {
+            return families.members(family)
+                    .map(member -> markOne(new ChunkId(member), first, count, location))
+                    .sum();
+        }
+    }
+
+    private long markOne(ChunkId chunk, int first, int count, long location) {
         if (!index.markDamaged(chunk.value(), first, count, location)) {
             return 0;
         }

@@ -14,14 +14,15 @@ import org.keelfs.register.ReplicaState;
  * One chunk in the index. Guarded by the lock of its stripe. Stored as (big endian):
  *
  * <pre>
- * 1 version 2 | 1 status | 8 promised | 8 sealed | 16 digest | 8 position
+ * 1 version 3 | 1 status | 8 promised | 8 sealed | 16 digest | 8 position
+ * 8 family | 8 unmerged at
  * 4 runs | 40 each
  * 4 staged parts | each: 8 epoch, 4 runs, 40 each; later parts of an epoch replace earlier ones
  * only if a tombstone names a pack: 8 pack | 16 hash of its label
  * </pre>
  */
 final class ChunkEntry {
-    private static final byte VERSION = 2;
+    private static final byte VERSION = 3;
     private static final int WORDS = RunWords.WORDS;
 
     /** Bytes of an entry besides its words: 330 were measured, and the collector needs room. */
@@ -39,7 +40,16 @@ final class ChunkEntry {
     /** Position of the last record that changed promise, seal or status. */
     long sealPosition;
 
-    RunMap runs = new RunMap();
+    final RunMap runs;
+
+    /**
+     * The family of a chunk.
+     *
+     * @param unmergedAt position of the last record with bytes that a relative may have too, or 0
+     */
+    private record Lineage(long family, long unmergedAt) {}
+
+    private Lineage lineage;
 
     /** Runs of STAGE records, by the epoch of their INSTALL. */
     private final TreeMap<Long, RunMap> staged = new TreeMap<>();
@@ -54,7 +64,49 @@ final class ChunkEntry {
     long countedBytes;
 
     ChunkEntry(long chunk) {
+        this(chunk, new RunMap());
+    }
+
+    private ChunkEntry(long chunk, RunMap runs) {
         this.chunk = chunk;
+        this.runs = runs;
+        this.lineage = new Lineage(chunk, 0);
+    }
+
+    long family() {
+        return lineage.family();
+    }
+
+    long unmergedAt() {
+        return lineage.unmergedAt();
+    }
+
+    void setUnmergedAt(long at) {
+        lineage = new Lineage(family(), at);
+        dirty = true;
+    }
+
+    /**
+     * The family after the next record. It changes only while the chunk has no sectors.
+     *
+     * @param told by the metadata server, or 0
+     */
+    long familyAfter(LogRecord record, long told) {
+        return switch (record.kind()) {
+            case TOMBSTONE, PACKED, DROP -> chunk;
+            case SHARE -> told;
+            default -> told != 0 && runs.count() == 0 && staged.isEmpty() ? told : family();
+        };
+    }
+
+    /** Whether the next record puts bytes in place that were not first written with it. */
+    boolean getsOldBytes(LogRecord record) {
+        if (record.kind() == LogRecord.Kind.INSTALL) {
+            return record.sectorCount() > 0 || !staged.isEmpty();
+        }
+        return record.kind() == LogRecord.Kind.PUT
+                && record.sectorCount() > 0
+                && RunWords.timestamp(record.runs(), 0).epoch() != record.state().sealed();
     }
 
     long bytes() {
@@ -68,9 +120,17 @@ final class ChunkEntry {
     void apply(LogRecord record, LiveBytes live) {
         position = record.position();
         dirty = true;
+        if (record.family() != family()) {
+            lineage = new Lineage(record.family(), 0);
+        }
         switch (record.kind()) {
             case STATE -> enter(record, live);
-            case PUT -> {
+            case SHARE -> {
+                enter(record, live);
+                clear(live);
+                putAll(record.runs(), record.runCount(), live);
+            }
+            case PUT, MERGE -> {
                 enter(record, live);
                 putAll(record.runs(), record.runCount(), live);
             }
@@ -108,8 +168,7 @@ final class ChunkEntry {
                 state = null;
                 sealPosition = record.position();
             }
-            case MOVE -> move(record, live);
-            case FLOOR, COMMIT_MARK ->
+            case MOVE, FLOOR, COMMIT_MARK ->
                     throw new IllegalArgumentException("not of a chunk: " + record.kind());
         }
     }
@@ -171,13 +230,20 @@ final class ChunkEntry {
         }
     }
 
-    private void move(LogRecord record, LiveBytes live) {
-        for (int i = 0; i < record.runCount(); i++) {
-            runs.relocate(record.runs(), i, live);
+    /** Applies a MOVE of the family. Returns whether the chunk had some of its sectors. */
+    boolean relocate(LogRecord move, LiveBytes live) {
+        boolean moved = false;
+        for (int i = 0; i < move.runCount(); i++) {
+            moved |= runs.relocate(move.runs(), i, move.source(i), live);
             for (var fixes : staged.values()) {
-                fixes.relocate(record.runs(), i, live);
+                moved |= fixes.relocate(move.runs(), i, move.source(i), live);
             }
         }
+        if (moved) {
+            position = Math.max(position, move.position());
+            dirty = true;
+        }
+        return moved;
     }
 
     /** The runs that are staged for an INSTALL in this epoch. */
@@ -202,7 +268,7 @@ final class ChunkEntry {
     }
 
     byte[] encode(ReplicaState known) {
-        int size = 1 + 1 + 8 + 8 + 16 + 8 + 4 + runs.count() * WORDS * Long.BYTES + 4;
+        int size = 1 + 1 + 8 + 8 + 16 + 8 + 16 + 4 + runs.count() * WORDS * Long.BYTES + 4;
         for (var fixes : staged.values()) {
             size += 12 + fixes.count() * WORDS * Long.BYTES;
         }
@@ -210,7 +276,7 @@ final class ChunkEntry {
         out.put(VERSION).put((byte) known.status().ordinal());
         out.putLong(known.promised()).putLong(known.sealed());
         out.putLong(known.digest().high()).putLong(known.digest().low());
-        out.putLong(position);
+        out.putLong(position).putLong(family()).putLong(unmergedAt());
         putWords(out, runs.words(), runs.count());
         out.putInt(staged.size());
         staged.forEach(
@@ -229,14 +295,17 @@ final class ChunkEntry {
         if (in.get() != VERSION) {
             throw new IllegalStateException("index entry of another version of Keelfs");
         }
-        var entry = new ChunkEntry(chunk);
         var status = ReplicaState.Status.values()[in.get()];
-        entry.state =
+        var state =
                 new ReplicaState(
                         status, in.getLong(), in.getLong(), new Digest(in.getLong(), in.getLong()));
-        entry.position = in.getLong();
+        long position = in.getLong();
+        var lineage = new Lineage(in.getLong(), in.getLong());
         long[] words = getWords(in);
-        entry.runs = new RunMap(words, words.length / WORDS);
+        var entry = new ChunkEntry(chunk, new RunMap(words, words.length / WORDS));
+        entry.state = state;
+        entry.position = position;
+        entry.lineage = lineage;
         int parts = in.getInt();
         for (int i = 0; i < parts; i++) {
             long epoch = in.getLong();

@@ -14,7 +14,6 @@ import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
-import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.store.GroupCommit;
@@ -61,6 +60,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     private final IndexFile file;
     private final ChunkStripe[] stripes = new ChunkStripe[STRIPES];
+    private final ChunkFamilies families = new ChunkFamilies(this);
     private final LongAdder chunkCount = new LongAdder();
     private final LongAdder damagedSectors = new LongAdder();
 
@@ -109,6 +109,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                 (bytes, chunk) -> {
                     var entry = ChunkEntry.decode(chunk, bytes);
                     entry.countLive(live);
+                    families.onLoaded(entry);
                     noteDamage(entry);
                     int damaged = entry.runs.damagedSectors();
                     if (damaged > 0) {
@@ -123,6 +124,9 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     public void replay(LogRecord record) {
         switch (record.kind()) {
             case COMMIT_MARK -> {}
+            case MOVE ->
+                    families.members(record.family())
+                            .forEach(member -> families.relocate(member, record));
             case FLOOR -> raiseFloor(record.epoch(), record.position());
             default -> {
                 var stripe = stripe(record.chunk());
@@ -183,11 +187,15 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
      * the chunk's lock. Takes one more count of each payload.
      */
     public long append(ReplicaRecord record) {
-        var values = LogRecord.values(record);
-        return append(LogRecord.of(record), values);
+        return append(record, 0);
     }
 
-    private long append(LogRecord record, List<ValueRun> values) {
+    /** The same with the chunk's family, as the metadata server names it; 0: not named. */
+    public long append(ReplicaRecord record, long family) {
+        return append(LogRecord.of(record), LogRecord.values(record), family);
+    }
+
+    long append(LogRecord record, List<ValueRun> values, long family) {
         if (record.kind() == LogRecord.Kind.FLOOR) {
             synchronized (floorLock) {
                 long position = commit().append(record);
@@ -198,33 +206,15 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         var stripe = stripe(record.chunk());
         Invariant.check(Thread.holdsLock(stripe), "appends hold the chunk's lock");
         var entry = stripe.enter(record.chunk());
-        long position = append(record, LogRecord.payload(values));
+        record.setFamily(entry.familyAfter(record, family));
+        long position = commit().appendRetained(record, values);
         apply(stripe, entry, record);
         return position;
     }
 
-    private long append(LogRecord record, PayloadBuffer[] payload) {
-        for (var buffer : payload) {
-            var _ = buffer.retain();
-        }
-        try {
-            return commit().append(record, payload);
-        } catch (RuntimeException e) {
-            for (var buffer : payload) {
-                buffer.release();
-            }
-            throw e;
-        }
-    }
-
     @Override
-    public void move(long chunk, List<ValueRun> values) {
-        var stripe = stripe(chunk);
-        synchronized (stripe) {
-            if (stripe.entry(chunk).state != null) {
-                var _ = append(LogRecord.move(chunk, values), values);
-            }
-        }
+    public ChunkFamilies families() {
+        return families;
     }
 
     /**
@@ -237,7 +227,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
             return entry.position;
         }
         long promised = Math.max(epoch, entry.state == null ? 0 : entry.state.promised());
-        return append(LogRecord.packed(chunk.value(), promised, name), List.of());
+        return append(LogRecord.packed(chunk.value(), promised, name), List.of(), 0);
     }
 
     /** The pack that the tombstone of a chunk names, or null. The caller holds the chunk's lock. */
@@ -256,7 +246,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         boolean before = isReplica(entry);
         boolean unreadable = !unreadableChunks.isEmpty() && unreadableChunks.contains(entry.chunk);
         int damaged = unreadable ? entry.runs.damagedSectors() : 0;
+        long family = entry.family();
+        boolean oldBytes = entry.getsOldBytes(record) || (unreadable && record.sectorCount() > 0);
         entry.apply(record, live);
+        families.onApplied(entry, family, oldBytes);
         noteDamage(entry);
         if (unreadable || record.mayBringLoss()) {
             noteUnreadable(entry, damaged);
@@ -432,14 +425,6 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     @Override
-    public long[] runsIn(long chunk, int segment) {
-        var stripe = stripe(chunk);
-        synchronized (stripe) {
-            return stripe.entry(chunk).runsIn(segment);
-        }
-    }
-
-    @Override
     public boolean markDamaged(long chunk, int first, int sectorCount, long location) {
         var stripe = stripe(chunk);
         synchronized (stripe) {
@@ -515,10 +500,18 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     // ---- memory ----
 
-    private ChunkStripe stripe(long chunk) {
+    ChunkStripe stripe(long chunk) {
+        return stripes[stripeNumber(chunk)];
+    }
+
+    LiveBytes live() {
+        return live;
+    }
+
+    static int stripeNumber(long chunk) {
         // The low bits of the number choose the bucket in the stripe's hash map. If they chose the
         // stripe too, its chunks would share a few buckets.
-        return stripes[(int) Math.unsignedMultiplyHigh(chunk * GOLDEN_RATIO, STRIPES)];
+        return (int) Math.unsignedMultiplyHigh(chunk * GOLDEN_RATIO, STRIPES);
     }
 
     private ChunkEntry entry(ChunkId chunk) {
@@ -526,7 +519,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /** During recovery all replayed records are durable. */
-    private long durable() {
+    long durable() {
         var ready = commit;
         return ready == null ? Long.MAX_VALUE : ready.durablePosition();
     }

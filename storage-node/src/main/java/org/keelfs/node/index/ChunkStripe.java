@@ -44,6 +44,13 @@ final class ChunkStripe {
         return entry;
     }
 
+    /** The entry for one look. It displaces no other entry. */
+    ChunkEntry peek(long chunk) {
+        var entry = entries.get(chunk);
+        entry = entry == null ? file.load(chunk) : entry;
+        return entry == null ? new ChunkEntry(chunk) : entry;
+    }
+
     /** The entry for a change. Call {@link #onChanged} afterwards. */
     ChunkEntry enter(long chunk) {
         var entry = entry(chunk);

@@ -14,13 +14,21 @@ import org.keelfs.register.ReplicaRecord;
 public class RecordsOnly implements ReplicaEffects<Integer> {
     private final ChunkIndex index;
 
+    private final long family;
+
     public RecordsOnly(ChunkIndex index) {
+        this(index, 0);
+    }
+
+    /** With the family of the chunk, as the metadata server names it. */
+    public RecordsOnly(ChunkIndex index, long family) {
         this.index = index;
+        this.family = family;
     }
 
     @Override
     public long append(ReplicaRecord record) {
-        return index.append(record);
+        return index.append(record, family);
     }
 
     @Override

@@ -85,30 +85,34 @@ final class RunMap {
     }
 
     /**
-     * Moves sectors to the locations of run {@code i} of the other words, if their timestamps are
-     * the same.
+     * Collects the parts of run {@code i} of the other words whose bytes are at the source here.
      */
-    void relocate(long[] from, int i, LiveBytes live) {
+    void findMoved(long[] from, int i, long source, WordList moved) {
         int first = RunWords.first(from, i);
         int end = RunWords.end(from, i);
-        int at = indexFrom(first);
-        int n = 0;
-        long[] pieces = new long[0];
-        while (at + n < count && RunWords.first(words, at + n) < end) {
-            n++;
-        }
-        for (int j = at; j < at + n; j++) {
-            if (RunWords.sameTimestamp(words, j, from, i) && !RunWords.isHole(words, j)) {
-                int pieceFirst = Math.max(first, RunWords.first(words, j));
-                int pieceEnd = Math.min(end, RunWords.end(words, j));
-                int m = pieces.length;
-                pieces = Arrays.copyOf(pieces, m + WORDS);
-                cut(from, i, pieceFirst, pieceEnd, pieces, m / WORDS);
+        for (int j = indexFrom(first); j < count && RunWords.first(words, j) < end; j++) {
+            if (RunWords.hasBytes(words, j) && RunWords.locationOf(words, j, first) == source) {
+                moved.add(
+                        from,
+                        i,
+                        Math.max(first, RunWords.first(words, j)),
+                        Math.min(end, RunWords.end(words, j)));
             }
         }
+    }
+
+    /**
+     * Gives the sectors that are at the source the locations of run {@code i} of the other words.
+     * Returns whether there were any.
+     */
+    boolean relocate(long[] from, int i, long source, LiveBytes live) {
+        var moved = new WordList();
+        findMoved(from, i, source, moved);
+        long[] pieces = moved.words();
         for (int j = 0; j < pieces.length / WORDS; j++) {
             put(pieces, j, live);
         }
+        return pieces.length > 0;
     }
 
     /** Marks sectors as damaged if their bytes are still at this location. */
@@ -121,7 +125,7 @@ final class RunMap {
                     && RunWords.first(words, i) <= sector
                     && !RunWords.isHole(words, i)
                     && !RunWords.isDamaged(words, i)
-                    && locationOf(words, i, sector) == expected) {
+                    && RunWords.locationOf(words, i, sector) == expected) {
                 long[] one = new long[WORDS];
                 cut(words, i, sector, sector + 1, one, 0);
                 one[0] = RunWords.header(sector, 1, false, true);
@@ -146,12 +150,7 @@ final class RunMap {
         System.arraycopy(from, i * WORDS, out, at, WORDS);
         boolean hole = RunWords.isHole(from, i);
         out[at] = RunWords.header(first, end - first, hole, RunWords.isDamaged(from, i));
-        out[at + 4] = hole ? RunWords.location(from, i) : locationOf(from, i, first);
-    }
-
-    private static long locationOf(long[] words, int i, int sector) {
-        long skipped = sector - (long) RunWords.first(words, i);
-        return RunWords.location(words, i) + skipped * Payload.STORED_SECTOR_BYTES;
+        out[at + 4] = hole ? RunWords.location(from, i) : RunWords.locationOf(from, i, first);
     }
 
     private void replace(int first, int end, long[] with, int withCount, LiveBytes live) {
@@ -218,11 +217,11 @@ final class RunMap {
                 && RunWords.location(words, j)
                         == (RunWords.isHole(words, i)
                                 ? RunWords.location(words, i)
-                                : locationOf(words, i, RunWords.first(words, j)));
+                                : RunWords.locationOf(words, i, RunWords.first(words, j)));
     }
 
     private static void countLive(long[] words, int i, int sign, LiveBytes live) {
-        if (!RunWords.isHole(words, i) && !RunWords.isDamaged(words, i)) {
+        if (RunWords.hasBytes(words, i)) {
             live.add(RunWords.location(words, i), sign * RunWords.count(words, i));
         }
     }

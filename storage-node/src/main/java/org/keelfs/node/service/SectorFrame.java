@@ -36,6 +36,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     private final SectorAnswer[] answers;
     private final List<LocatedRead> reads = new ArrayList<>(0);
     private final BitSet salvaged = new BitSet(0);
+    private long family;
     private long position;
     private int readBytes;
     private int stampRuns;
@@ -49,7 +50,12 @@ final class SectorFrame implements ReplicaEffects<Integer> {
 
     @Override
     public long append(ReplicaRecord record) {
-        return index.append(record);
+        return index.append(record, family);
+    }
+
+    /** The next operation is for a chunk of this family; 0: of its own. */
+    void setFamily(long family) {
+        this.family = family;
     }
 
     @Override

@@ -218,6 +218,7 @@ public final class SectorService {
                 } else if (!space && hasBytes(request)) {
                     frame.reply(i, new RegisterReply.Refused(RegisterReply.Reason.NO_SPACE), 0);
                 } else {
+                    frame.setFamily(capability.getFamily());
                     run(
                             i,
                             withTrustedHint(request, capability),

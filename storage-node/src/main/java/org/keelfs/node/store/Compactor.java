@@ -10,11 +10,13 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
+import org.keelfs.model.Timestamp;
 import org.keelfs.register.ValueRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +25,7 @@ import org.slf4j.LoggerFactory;
  * Frees space of the log. The compactor deletes segments without live sectors, copies the live
  * sectors of sparse segments to the end of the log, and punches large dead ranges out of the
  * others. A copied sector keeps its timestamp: only its location changes, never the version that
- * counts.
+ * counts. A shared sector is copied once, and its MOVE counts for the whole family.
  *
  * <p>Confined to the maintenance thread.
  */
@@ -61,6 +63,7 @@ final class Compactor {
     private final SegmentLog log;
     private final GroupCommit commit;
     private final SectorIndex index;
+    private final FamilyIndex families;
     private final RecordCodec codec;
     private final BufferPool pool;
 
@@ -81,6 +84,7 @@ final class Compactor {
         this.log = log;
         this.commit = commit;
         this.index = index;
+        this.families = index.families();
         this.codec = new RecordCodec(seed);
         this.pool = pool;
     }
@@ -89,7 +93,7 @@ final class Compactor {
     List<Segment> deadSegments() {
         int tail = LogPosition.segment(commit.appendedPosition());
         return log.segments().stream()
-                .filter(s -> s.number() < tail && s.liveBytes() == 0)
+                .filter(s -> s.number() < tail && s.referencedBytes() == 0)
                 .toList();
     }
 
@@ -101,7 +105,8 @@ final class Compactor {
         boolean any = false;
         for (var segment : dead) {
             // Again: a record may have been appended before the first look, and applied since.
-            if (segment.number() < LogPosition.segment(checkpoint) && segment.liveBytes() == 0) {
+            if (segment.number() < LogPosition.segment(checkpoint)
+                    && segment.referencedBytes() == 0) {
                 log.delete(segment);
                 punchedAt.remove(segment.number());
                 any = true;
@@ -176,7 +181,7 @@ final class Compactor {
             boolean merge = small > SMALL_SEGMENTS_MAX && isSmall(segment);
             long of = merge ? log.segmentBytes() : Math.max(1, segment.writtenBytes());
             double share = (double) live / of;
-            if (live > 0 && share < bestShare) {
+            if (segment.referencedBytes() > 0 && share < bestShare) {
                 best = segment;
                 bestShare = share;
             }
@@ -190,36 +195,40 @@ final class Compactor {
 
     private void copy(Segment segment) throws IOException, InterruptedException {
         long before = segment.liveBytes();
-        for (long chunk : chunksOf(segment)) {
-            copyChunk(segment, chunk);
+        for (long family : familiesOf(segment)) {
+            for (long chunk : families.members(family).toArray()) {
+                copyChunk(segment, family, chunk);
+            }
         }
-        if (segment.liveBytes() > 0) {
+        if (segment.referencedBytes() > 0) {
             // A header could not be read. The index knows which sectors are there.
             var left = new ArrayList<Long>();
             index.forEachChunk(
                     chunk -> {
-                        if (index.runsIn(chunk, segment.number()).length > 0) {
+                        if (families.runsIn(families.familyOf(chunk), chunk, segment.number())
+                                        .length
+                                > 0) {
                             left.add(chunk);
                         }
                     });
             for (long chunk : left) {
-                copyChunk(segment, chunk);
+                copyChunk(segment, families.familyOf(chunk), chunk);
             }
         }
         commit.awaitDurable(commit.appendedPosition());
         LOG.debug("segment {} compacted: {} bytes were live", segment.number(), before);
     }
 
-    private Set<Long> chunksOf(Segment segment) throws IOException {
-        var chunks = new LinkedHashSet<Long>();
+    private Set<Long> familiesOf(Segment segment) throws IOException {
+        var found = new LinkedHashSet<Long>();
         forEachRecord(
                 segment,
                 record -> {
                     if (record.sectorCount() > 0) {
-                        chunks.add(record.chunk());
+                        found.add(record.family());
                     }
                 });
-        return chunks;
+        return found;
     }
 
     @FunctionalInterface
@@ -254,76 +263,115 @@ final class Compactor {
         }
     }
 
-    private void copyChunk(Segment segment, long chunk) throws IOException, InterruptedException {
-        long[] words = index.runsIn(chunk, segment.number());
-        for (int i = 0; i < words.length / RunWords.WORDS; i++) {
-            int first = RunWords.first(words, i);
-            int end = RunWords.end(words, i);
-            for (int at = first; at < end; at += COPIED_SECTORS_MAX) {
-                int count = Math.min(COPIED_SECTORS_MAX, end - at);
-                long location =
-                        RunWords.location(words, i)
-                                + (long) (at - first) * Payload.STORED_SECTOR_BYTES;
-                copySectors(
-                        segment,
-                        chunk,
-                        new ValueRun(new SectorRun(at, count), RunWords.timestamp(words, i), null),
-                        location);
-            }
+    /** Sectors of one timestamp at their old location. */
+    private record Piece(SectorRun run, Timestamp timestamp, long location) {
+        long locationOf(int index) {
+            return location + (long) index * Payload.STORED_SECTOR_BYTES;
         }
     }
 
-    private void copySectors(Segment segment, long chunk, ValueRun run, long location)
+    /**
+     * Short runs go into one record, because each record is applied to all members of the family.
+     */
+    private void copyChunk(Segment segment, long family, long chunk)
             throws IOException, InterruptedException {
-        int first = run.run().first();
-        int count = run.run().count();
-        int length = count * Payload.STORED_SECTOR_BYTES;
+        long[] words = families.runsIn(family, chunk, segment.number());
+        int sectorsMax =
+                Math.min(COPIED_SECTORS_MAX, log.segmentBytes() / 4 / Payload.STORED_SECTOR_BYTES);
+        var pieces = new ArrayList<Piece>();
+        int sectors = 0;
+        for (int i = 0; i < words.length / RunWords.WORDS; i++) {
+            int at = RunWords.first(words, i);
+            while (at < RunWords.end(words, i)) {
+                int count = Math.min(sectorsMax - sectors, RunWords.end(words, i) - at);
+                pieces.add(
+                        new Piece(
+                                new SectorRun(at, count),
+                                RunWords.timestamp(words, i),
+                                RunWords.locationOf(words, i, at)));
+                at += count;
+                sectors += count;
+                if (sectors == sectorsMax) {
+                    copySectors(segment, family, chunk, pieces);
+                    pieces.clear();
+                    sectors = 0;
+                }
+            }
+        }
+        if (sectors > 0) {
+            copySectors(segment, family, chunk, pieces);
+        }
+    }
+
+    private void copySectors(Segment segment, long family, long chunk, List<Piece> pieces)
+            throws IOException, InterruptedException {
+        int length =
+                pieces.stream().mapToInt(piece -> piece.run().count()).sum()
+                        * Payload.STORED_SECTOR_BYTES;
         while (!commit.hasRoom(length)) {
             commit.awaitDurable(commit.appendedPosition());
         }
-        PayloadBuffer bytes = pool.allocate(length, MEMORY_TIMEOUT_MS);
+        PayloadBuffer memory = pool.allocate(length, MEMORY_TIMEOUT_MS);
         try {
-            var target = bytes.bytes();
-            if (!isReadable(segment, target, location)) {
-                var _ = index.markDamaged(chunk, first, count, location);
-                return;
-            }
-            var sectors = bytes.bytes();
             var good = new ArrayList<ValueRun>();
-            int from = 0;
-            while (from < count) {
-                int bad = StoredSectors.firstBad(sectors, from);
-                if (bad > from) {
-                    good.add(
-                            new ValueRun(
-                                    SectorRun.between(first + from, first + bad),
-                                    run.timestamp(),
-                                    bytes.sectors(from, bad - from)));
+            var sources = LongStream.builder();
+            int offset = 0;
+            for (Piece piece : pieces) {
+                PayloadBuffer bytes =
+                        memory.slice(offset, piece.run().count() * Payload.STORED_SECTOR_BYTES);
+                offset += bytes.length();
+                for (ValueRun value : readGood(segment, chunk, piece, bytes)) {
+                    good.add(value);
+                    sources.add(piece.locationOf(value.run().first() - piece.run().first()));
                 }
-                if (bad < count) {
-                    LOG.warn(
-                            "damaged sector {} of chunk {} found while compacting",
-                            first + bad,
-                            Long.toUnsignedString(chunk));
-                    var _ =
-                            index.markDamaged(
-                                    chunk,
-                                    first + bad,
-                                    1,
-                                    location + (long) bad * Payload.STORED_SECTOR_BYTES);
-                }
-                from = bad + 1;
             }
             if (!good.isEmpty()) {
-                index.move(chunk, good);
+                var move = LogRecord.move(family, good, sources.build().toArray());
+                // Otherwise a new copy could get the old locations behind the MOVE.
+                synchronized (families.lock(family)) {
+                    long _ = commit.appendRetained(move, good);
+                    families.members(family).forEach(member -> families.relocate(member, move));
+                }
             }
         } finally {
-            bytes.release();
+            memory.release();
         }
     }
 
+    /** Reads a piece into the bytes. Returns its good sectors, and marks the others as damaged. */
+    private List<ValueRun> readGood(Segment segment, long chunk, Piece piece, PayloadBuffer bytes)
+            throws SegmentUnavailableException {
+        int first = piece.run().first();
+        int count = piece.run().count();
+        var good = new ArrayList<ValueRun>();
+        if (!isReadable(segment, bytes.bytes(), piece.location())) {
+            var _ = index.markDamaged(chunk, first, count, piece.location());
+            return good;
+        }
+        int from = 0;
+        while (from < count) {
+            int bad = StoredSectors.firstBad(bytes.bytes(), from);
+            if (bad > from) {
+                good.add(
+                        new ValueRun(
+                                SectorRun.between(first + from, first + bad),
+                                piece.timestamp(),
+                                bytes.sectors(from, bad - from)));
+            }
+            if (bad < count) {
+                LOG.warn(
+                        "damaged sector {} of chunk {} found while compacting",
+                        first + bad,
+                        Long.toUnsignedString(chunk));
+                var _ = index.markDamaged(chunk, first + bad, 1, piece.locationOf(bad));
+            }
+            from = bad + 1;
+        }
+        return good;
+    }
+
     /** A part of a disk that cannot be read does not stop the node: other replicas have it. */
-    private static boolean isReadable(Segment segment, ByteBuffer target, long location)
+    static boolean isReadable(Segment segment, ByteBuffer target, long location)
             throws SegmentUnavailableException {
         try {
             segment.readFully(target, LogPosition.offset(location));
@@ -339,7 +387,7 @@ final class Compactor {
     private void punch(long checkpoint) throws IOException, InterruptedException {
         long beganNs = System.nanoTime();
         for (var segment : complete(checkpoint)) {
-            if (segment.liveBytes() > 0 && hasManyDeadBytes(segment)) {
+            if (segment.referencedBytes() > 0 && hasManyDeadBytes(segment)) {
                 punchedAt.put(segment.number(), segment.writtenBytes() - segment.liveBytes());
                 punch(segment);
                 if (System.nanoTime() - beganNs > PUNCH_NS) {
@@ -351,14 +399,14 @@ final class Compactor {
 
     /** Punches out ranges of whole records without live sectors. */
     private void punch(Segment segment) throws IOException, InterruptedException {
-        var chunks = new HashSet<Long>();
+        var seen = new HashSet<Long>();
         var live = new BitSet();
         var dead = new ArrayList<long[]>();
         forEachRecord(
                 segment,
                 record -> {
-                    if (chunks.add(record.chunk())) {
-                        markLive(index.runsIn(record.chunk(), segment.number()), live);
+                    if (record.sectorCount() > 0 && seen.add(record.family())) {
+                        markLive(record.family(), segment, live);
                     }
                     long start = LogPosition.offset(record.start());
                     long end = LogPosition.offset(record.position());
@@ -377,9 +425,21 @@ final class Compactor {
         // The newer values of these sectors must be durable first.
         commit.awaitDurable(commit.appendedPosition());
         for (long[] range : dead) {
-            if (range[1] - range[0] >= PUNCHED_BYTES_MIN) {
+            if (range[1] - range[0] >= Math.min(PUNCHED_BYTES_MIN, log.segmentBytes() / 16)) {
                 files.punch(Segment.name(segment.number()), range[0], range[1] - range[0]);
             }
+        }
+    }
+
+    /** Under the family's lock no sector passes from a member that is not read yet to a new one. */
+    private void markLive(long family, Segment segment, BitSet live) {
+        synchronized (families.lock(family)) {
+            families.members(family)
+                    .forEach(
+                            member ->
+                                    markLive(
+                                            families.runsIn(family, member, segment.number()),
+                                            live));
         }
     }
 

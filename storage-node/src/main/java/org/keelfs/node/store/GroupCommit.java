@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metrics.LatencyHistogram;
+import org.keelfs.register.ValueRun;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -127,6 +128,22 @@ public final class GroupCommit implements AutoCloseable {
             return record.position();
         } finally {
             lock.unlock();
+        }
+    }
+
+    /** Appends a record, and takes one more count of each payload. */
+    public long appendRetained(LogRecord record, List<ValueRun> values) {
+        PayloadBuffer[] payload = LogRecord.payload(values);
+        for (var buffer : payload) {
+            var _ = buffer.retain();
+        }
+        try {
+            return append(record, payload);
+        } catch (RuntimeException e) {
+            for (var buffer : payload) {
+                buffer.release();
+            }
+            throw e;
         }
     }
 

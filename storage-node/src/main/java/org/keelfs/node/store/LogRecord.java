@@ -2,6 +2,7 @@ package org.keelfs.node.store;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
 import org.keelfs.register.Digest;
@@ -26,19 +27,32 @@ public final class LogRecord {
         DROP,
         FLOOR,
         /**
-         * New locations for sectors with unchanged timestamps: compaction, and repair of damaged
-         * sectors.
+         * Compaction: new locations for stored sectors, in all chunks of the family that have them.
          */
         MOVE,
         /** Proves what was durable, and nothing else. */
         COMMIT_MARK,
         UNSTAGE,
         /** A tombstone that names a pack. The epoch and the digest of the record hold the name. */
-        PACKED
+        PACKED,
+        /**
+         * All runs of a copy, with the locations of its origin. The record needs no origin at
+         * replay.
+         */
+        SHARE,
+        /** Some runs of a chunk, with the locations where a relative has the same bytes. */
+        MERGE;
+
+        /** Whether the runs name stored sectors of earlier records. */
+        boolean hasLocations() {
+            return this == SHARE || this == MERGE;
+        }
     }
 
     private static final ReplicaState NO_STATE =
             new ReplicaState(ReplicaState.Status.LIVE, 0, 0, Digest.EMPTY);
+
+    private static final long[] NO_SOURCES = new long[0];
 
     private final Kind kind;
     private final long chunk;
@@ -47,62 +61,84 @@ public final class LogRecord {
     private final long[] runs;
     private final int runCount;
     private final int sectorCount;
+    private final long[] sources;
+    private long family;
     private long start;
     private long end;
 
-    LogRecord(Kind kind, long chunk, ReplicaState state, long epoch, long[] runs, int runCount) {
+    LogRecord(Kind kind, long chunk, ReplicaState state, long epoch, long[] runs) {
+        this(kind, chunk, state, epoch, runs, NO_SOURCES);
+    }
+
+    LogRecord(Kind kind, long chunk, ReplicaState state, long epoch, long[] runs, long[] sources) {
         this.kind = kind;
+        this.family = chunk;
+        this.sources = sources;
         this.chunk = chunk;
         this.state = state;
         this.epoch = epoch;
         this.runs = runs;
-        this.runCount = runCount;
+        this.runCount = runs.length / RunWords.WORDS;
         int sectors = 0;
         for (int i = 0; i < runCount; i++) {
             sectors += RunWords.isHole(runs, i) ? 0 : RunWords.count(runs, i);
         }
-        this.sectorCount = sectors;
+        this.sectorCount = kind.hasLocations() ? 0 : sectors;
     }
 
     /** A record of the register state machine. {@link #payload} returns its payload separately. */
     public static LogRecord of(ReplicaRecord record) {
         return switch (record) {
             case ReplicaRecord.State r ->
-                    new LogRecord(Kind.STATE, r.chunk().value(), r.state(), 0, new long[0], 0);
+                    new LogRecord(Kind.STATE, r.chunk().value(), r.state(), 0, new long[0]);
             case ReplicaRecord.Put r ->
                     ofValues(Kind.PUT, r.chunk().value(), r.state(), 0, r.values());
             case ReplicaRecord.Stage r ->
                     ofValues(Kind.STAGE, r.chunk().value(), r.state(), r.epoch(), r.fixes());
             case ReplicaRecord.Unstage r ->
-                    new LogRecord(Kind.UNSTAGE, r.chunk().value(), NO_STATE, 0, new long[0], 0);
+                    new LogRecord(Kind.UNSTAGE, r.chunk().value(), NO_STATE, 0, new long[0]);
             case ReplicaRecord.Install r ->
                     ofValues(Kind.INSTALL, r.chunk().value(), r.state(), 0, r.fixes());
             case ReplicaRecord.Tombstone r ->
-                    new LogRecord(Kind.TOMBSTONE, r.chunk().value(), r.state(), 0, new long[0], 0);
+                    new LogRecord(Kind.TOMBSTONE, r.chunk().value(), r.state(), 0, new long[0]);
             case ReplicaRecord.Drop r ->
-                    new LogRecord(Kind.DROP, r.chunk().value(), NO_STATE, 0, new long[0], 0);
+                    new LogRecord(Kind.DROP, r.chunk().value(), NO_STATE, 0, new long[0]);
             case ReplicaRecord.Floor r ->
-                    new LogRecord(Kind.FLOOR, 0, NO_STATE, r.epoch(), new long[0], 0);
+                    new LogRecord(Kind.FLOOR, 0, NO_STATE, r.epoch(), new long[0]);
         };
     }
 
-    /** New bytes for sectors of a chunk that keep their timestamps. */
-    public static LogRecord move(long chunk, List<ValueRun> values) {
-        return ofValues(Kind.MOVE, chunk, NO_STATE, 0, values);
+    /**
+     * Stored sectors of a family at a new location.
+     *
+     * @param sources the old location of each value
+     */
+    static LogRecord move(long family, List<ValueRun> values, long[] sources) {
+        return new LogRecord(Kind.MOVE, family, NO_STATE, 0, words(values), sources);
+    }
+
+    /** A SHARE or a MERGE. The runs have their locations. */
+    public static LogRecord ofRuns(Kind kind, long chunk, ReplicaState state, long[] runs) {
+        Invariant.check(kind.hasLocations(), "%s names locations", kind);
+        return new LogRecord(kind, chunk, state, 0, runs);
     }
 
     /** The tombstone of a chunk that is packed. */
     public static LogRecord packed(long chunk, long promised, PackName name) {
         var state = new ReplicaState(ReplicaState.Status.TOMBSTONE, promised, 0, name.label());
-        return new LogRecord(Kind.PACKED, chunk, state, name.pack(), new long[0], 0);
+        return new LogRecord(Kind.PACKED, chunk, state, name.pack(), new long[0]);
     }
 
     static LogRecord commitMark() {
-        return new LogRecord(Kind.COMMIT_MARK, 0, NO_STATE, 0, new long[0], 0);
+        return new LogRecord(Kind.COMMIT_MARK, 0, NO_STATE, 0, new long[0]);
     }
 
     private static LogRecord ofValues(
             Kind kind, long chunk, ReplicaState state, long epoch, List<ValueRun> values) {
+        return new LogRecord(kind, chunk, state, epoch, words(values));
+    }
+
+    private static long[] words(List<ValueRun> values) {
         long[] runs = new long[values.size() * RunWords.WORDS];
         for (int i = 0; i < values.size(); i++) {
             var value = values.get(i);
@@ -112,7 +148,7 @@ public final class LogRecord {
                 runs[i * RunWords.WORDS] = RunWords.header(run.first(), run.count(), false, true);
             }
         }
-        return new LogRecord(kind, chunk, state, epoch, runs, values.size());
+        return runs;
     }
 
     /** The stored sectors of a state machine's record, in the order of its runs. */
@@ -152,7 +188,7 @@ public final class LogRecord {
         this.start = start;
         this.end = start + recordBytes;
         long location = start + headerBytes;
-        for (int i = 0; i < runCount; i++) {
+        for (int i = 0; i < runCount && !kind.hasLocations(); i++) {
             if (RunWords.isHole(runs, i)) {
                 RunWords.setLocation(runs, i, start);
             } else {
@@ -168,6 +204,21 @@ public final class LogRecord {
 
     public long chunk() {
         return chunk;
+    }
+
+    /** The family of the chunk after this record. Only its members may have the stored sectors. */
+    public long family() {
+        return family;
+    }
+
+    /** Sets the family, before the record is appended. It is the chunk's own id otherwise. */
+    public void setFamily(long family) {
+        this.family = family;
+    }
+
+    /** Of a MOVE: the old location of run {@code i}. */
+    public long source(int i) {
+        return sources[i];
     }
 
     /**

@@ -2,6 +2,7 @@ package org.keelfs.node.store;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.Payload;
@@ -27,7 +28,10 @@ import org.keelfs.register.ReplicaState;
  *     48    8  sealed
  *     56   16  digest
  *     72    8  epoch (STAGE, FLOOR), or pack (PACKED)
- *     80 32*n  runs: first 4, count * 4 + lost * 2 + hole 4, timestamp 24
+ *     80    8  family
+ *     88 32*n  runs: first 4, count * 4 + lost * 2 + hole 4, timestamp 24
+ *              (SHARE, MERGE: the runs with their locations, as PackedRuns)
+ *      -  8*n  only MOVE: the old location of each run
  *      -       stored sectors of the runs that are no holes, in their order; each carries its own CRC
  *      -       zeros up to the next multiple of 64
  * </pre>
@@ -54,7 +58,7 @@ final class RecordCodec {
     static final int ALIGNMENT = 64;
 
     static final int SEGMENT_HEADER_BYTES = 64;
-    static final int HEADER_BYTES_MIN = 80;
+    static final int HEADER_BYTES_MIN = 88;
 
     /**
      * Largest record: an INSTALL with the payload of a frame and a run for each of a chunk's 16384
@@ -78,7 +82,14 @@ final class RecordCodec {
     }
 
     static int headerBytes(LogRecord record) {
-        return HEADER_BYTES_MIN + record.runCount() * RUN_BYTES;
+        return HEADER_BYTES_MIN
+                + (record.kind().hasLocations()
+                        ? PackedRuns.bytes(record.runs())
+                        : record.runCount() * runBytes(record.kind()));
+    }
+
+    private static int runBytes(LogRecord.Kind kind) {
+        return kind == LogRecord.Kind.MOVE ? RUN_BYTES + Long.BYTES : RUN_BYTES;
     }
 
     static int recordBytes(LogRecord record) {
@@ -103,7 +114,16 @@ final class RecordCodec {
         out.putShort((short) 0).putInt(record.runCount());
         out.putLong(record.chunk()).putLong(state.promised()).putLong(state.sealed());
         out.putLong(state.digest().high()).putLong(state.digest().low());
-        out.putLong(record.epoch());
+        out.putLong(record.epoch()).putLong(record.family());
+        if (record.kind().hasLocations()) {
+            PackedRuns.encode(record.runs(), out);
+        } else {
+            encodeRuns(record, out);
+        }
+        out.putInt(start + 4, checksum(record.start(), out, start, headerBytes));
+    }
+
+    private static void encodeRuns(LogRecord record, ByteBuffer out) {
         long[] runs = record.runs();
         for (int i = 0; i < record.runCount(); i++) {
             out.putInt(RunWords.first(runs, i));
@@ -114,7 +134,9 @@ final class RecordCodec {
             int word = i * RunWords.WORDS;
             out.putLong(runs[word + 1]).putLong(runs[word + 2]).putLong(runs[word + 3]);
         }
-        out.putInt(start + 4, checksum(record.start(), out, start, headerBytes));
+        for (int i = 0; i < record.runCount() && record.kind() == LogRecord.Kind.MOVE; i++) {
+            out.putLong(record.source(i));
+        }
     }
 
     /** Whether a record may start at this index. */
@@ -158,7 +180,9 @@ final class RecordCodec {
                 || kind >= KINDS.length
                 || status < 0
                 || status >= STATUSES.length
-                || headerBytes != HEADER_BYTES_MIN + (long) runCount * RUN_BYTES) {
+                || (!KINDS[kind].hasLocations()
+                        && headerBytes
+                                != HEADER_BYTES_MIN + (long) runCount * runBytes(KINDS[kind]))) {
             return null;
         }
         var state =
@@ -167,7 +191,14 @@ final class RecordCodec {
                         in.getLong(at + 40),
                         in.getLong(at + 48),
                         new Digest(in.getLong(at + 56), in.getLong(at + 64)));
-        long[] runs = decodeRuns(in, at + HEADER_BYTES_MIN, runCount);
+        int runsAt = at + HEADER_BYTES_MIN;
+        long[] runs =
+                KINDS[kind].hasLocations()
+                        ? PackedRuns.decode(
+                                in.slice(runsAt, headerBytes - HEADER_BYTES_MIN), runCount)
+                        : decodeRuns(in, runsAt, runCount);
+        long[] sources = new long[KINDS[kind] == LogRecord.Kind.MOVE ? runCount : 0];
+        Arrays.setAll(sources, i -> in.getLong(runsAt + runCount * RUN_BYTES + i * Long.BYTES));
         var record =
                 new LogRecord(
                         KINDS[kind],
@@ -175,7 +206,8 @@ final class RecordCodec {
                         state,
                         in.getLong(at + 72),
                         runs,
-                        runCount);
+                        sources);
+        record.setFamily(in.getLong(at + 80));
         int recordBytes = in.getInt(at + 8);
         record.locationAt(location, headerBytes, recordBytes);
         return record;

@@ -1,5 +1,6 @@
 package org.keelfs.node.store;
 
+import org.keelfs.model.Payload;
 import org.keelfs.model.Timestamp;
 
 /**
@@ -88,5 +89,16 @@ public final class RunWords {
 
     public static void setLocation(long[] words, int i, long location) {
         words[i * WORDS + 4] = location;
+    }
+
+    /** Holes and damaged sectors have no bytes. */
+    public static boolean hasBytes(long[] words, int i) {
+        return !isHole(words, i) && !isDamaged(words, i);
+    }
+
+    /** Location of one stored sector of run {@code i}. */
+    public static long locationOf(long[] words, int i, int sector) {
+        long skipped = sector - (long) first(words, i);
+        return location(words, i) + skipped * Payload.STORED_SECTOR_BYTES;
     }
 }

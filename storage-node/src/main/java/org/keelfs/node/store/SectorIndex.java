@@ -1,9 +1,7 @@
 package org.keelfs.node.store;
 
-import java.util.List;
 import java.util.function.LongConsumer;
 import org.keelfs.register.NonVoting;
-import org.keelfs.register.ValueRun;
 
 /**
  * The index as the store sees it. The index knows the locations of each chunk's sectors. Records
@@ -32,13 +30,8 @@ public interface SectorIndex extends AutoCloseable {
     /** Seals before this epoch do not count (R12); 0 for none. */
     void setNonVoting(NonVoting nonVoting);
 
-    /**
-     * Runs of a chunk, in place or staged, whose bytes are in this segment, as {@link RunWords}.
-     */
-    long[] runsIn(long chunk, int segment);
-
-    /** Appends a record with new locations for sectors. Their timestamps stay. */
-    void move(long chunk, List<ValueRun> values);
+    /** The chunks that may share stored sectors. */
+    FamilyIndex families();
 
     /**
      * Marks unreadable sectors at this location. Returns false when the sectors have moved

@@ -8,6 +8,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.Plural;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.model.Payload;
 import org.keelfs.register.NonVoting;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,8 @@ public final class SectorStore implements AutoCloseable {
     private final SegmentLog log;
     private final GroupCommit commit;
     private final Compactor compactor;
+    private final SectorMerger merger;
+    private final SpaceCensus census;
     private final Consumer<Throwable> onFatal;
     private final CountDownLatch maintenanceEnded = new CountDownLatch(1);
 
@@ -104,9 +107,16 @@ public final class SectorStore implements AutoCloseable {
                     bad.sector(),
                     Long.toUnsignedString(chunk),
                     LogPosition.describe(bad.location()));
-            var _ = index.markDamaged(chunk, bad.sector(), 1, bad.location());
+            index.families()
+                    .members(bad.record().family())
+                    .forEach(
+                            member -> {
+                                var _ = index.markDamaged(member, bad.sector(), 1, bad.location());
+                            });
         }
         this.compactor = new Compactor(files, log, commit, index, identity.logSeed(), pool);
+        this.merger = new SectorMerger(log, commit, index.families());
+        this.census = new SpaceCensus(log, commit, index.families());
         checkDiskSpace();
         // The identity is written first. It must say that chunks may be missing before any chunk
         // looks as if it never existed.
@@ -138,9 +148,8 @@ public final class SectorStore implements AutoCloseable {
         }
         boolean missing = false;
         for (var counted : live.entrySet()) {
-            if (log.segment(counted.getKey()) != null) {
-                log.addLive(
-                        LogPosition.of(counted.getKey(), 0), Math.toIntExact(counted.getValue()));
+            if (log.segment(counted.getKey()) instanceof Segment segment) {
+                segment.addReferencedBytes(counted.getValue() * Payload.STORED_SECTOR_BYTES);
             } else if (counted.getValue() != 0) {
                 LOG.error(
                         "segment {} of the log is gone: acknowledged data is lost. The replicas"
@@ -207,7 +216,7 @@ public final class SectorStore implements AutoCloseable {
         return Math.max(0, fullAtBytes - commit.appendedBytes() - options.reserveBytes());
     }
 
-    /** Bytes of all sectors that count. */
+    /** Bytes of all sectors that count, with shared ones about once. */
     public long liveBytes() {
         return log.segments().stream().mapToLong(Segment::liveBytes).sum();
     }
@@ -229,10 +238,7 @@ public final class SectorStore implements AutoCloseable {
     private void maintain() {
         try {
             while (!awaitStop()) {
-                checkDiskSpace();
-                if (compact() || checkpointDue()) {
-                    checkpoint();
-                }
+                maintainOnce();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -246,9 +252,19 @@ public final class SectorStore implements AutoCloseable {
         }
     }
 
+    /** One round of the maintenance thread. */
+    void maintainOnce() throws IOException, InterruptedException {
+        checkDiskSpace();
+        if (compact() || checkpointDue()) {
+            checkpoint();
+        }
+    }
+
     /** Compacts. Returns true when a checkpoint can now free space. */
     private boolean compact() throws IOException, InterruptedException {
         try {
+            merger.run();
+            census.step();
             return compactor.run(freeBytes() < 4L * options.segmentBytes());
         } catch (SegmentUnavailableException e) {
             LOG.warn("no compaction at the moment: {}", e.getMessage());

@@ -15,7 +15,10 @@ public final class Segment {
     private final int number;
     private final Files files;
     private final AtomicInteger holders = new AtomicInteger(1);
-    private final AtomicLong liveBytes = new AtomicLong();
+    private final AtomicLong referencedBytes = new AtomicLong();
+
+    /** Dead bytes that {@link SpaceCensus} has found. */
+    private volatile long deadBytes;
 
     /** Set once by the committer, before anything in the segment is durable. */
     private volatile boolean begun;
@@ -123,12 +126,29 @@ public final class Segment {
         return writtenBytes;
     }
 
-    /** Adds to the live bytes; negative for sectors that died. */
-    void addLiveBytes(long bytes) {
-        liveBytes.addAndGet(bytes);
+    /** Adds to the referenced bytes; negative for sectors that a chunk gave up. */
+    void addReferencedBytes(long bytes) {
+        referencedBytes.addAndGet(bytes);
     }
 
+    /**
+     * Bytes of stored sectors, once for each chunk that has them. Exact: the segment is dead at 0.
+     */
+    long referencedBytes() {
+        return referencedBytes.get();
+    }
+
+    /** At least this many bytes are dead. Dead bytes stay dead. On the maintenance thread. */
+    void noteDeadBytes(long bytes) {
+        long known = deadBytes;
+        deadBytes = Math.max(known, bytes);
+    }
+
+    /**
+     * An upper bound of the live bytes, with shared sectors once. It only decides when compaction
+     * pays.
+     */
     long liveBytes() {
-        return liveBytes.get();
+        return Math.min(referencedBytes(), writtenBytes - deadBytes);
     }
 }

@@ -152,7 +152,7 @@ public final class SegmentLog implements Segment.Files {
     public void addLive(long location, int sectorCount) {
         var segment = segments.get(LogPosition.segment(location));
         if (segment != null) {
-            segment.addLiveBytes((long) sectorCount * Payload.STORED_SECTOR_BYTES);
+            segment.addReferencedBytes((long) sectorCount * Payload.STORED_SECTOR_BYTES);
         }
     }
 

@@ -95,7 +95,7 @@ final class SegmentScanner {
      * complete record.
      */
     void forEachBad(LogRecord record, Consumer<BadSector> action) throws IOException {
-        for (int i = 0; i < record.runCount(); i++) {
+        for (int i = 0; i < record.runCount() && record.sectorCount() > 0; i++) {
             if (RunWords.isHole(record.runs(), i)) {
                 continue;
             }

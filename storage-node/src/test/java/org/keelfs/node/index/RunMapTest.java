@@ -41,11 +41,13 @@ class RunMapTest {
     }
 
     private void relocate(int first, int count, Timestamp stamp, long location) {
-        map.relocate(words(first, count, stamp, false, location), 0, this::count);
+        long source = Math.abs(locations[first]);
+        var _ = map.relocate(words(first, count, stamp, false, location), 0, source, this::count);
         for (int i = first; i < first + count; i++) {
-            if (stamp.equals(stamps[i]) && locations[i] > 0) {
-                locations[i] = location + (long) (i - first) * Payload.STORED_SECTOR_BYTES;
-                damaged[i] = false;
+            long skipped = (long) (i - first) * Payload.STORED_SECTOR_BYTES;
+            if (stamps[i] != null && !damaged[i] && locations[i] == source + skipped) {
+                locations[i] = location + skipped;
+                stamps[i] = stamp;
             }
         }
     }

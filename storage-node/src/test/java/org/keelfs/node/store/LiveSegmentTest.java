@@ -112,13 +112,8 @@ class LiveSegmentTest {
         }
 
         @Override
-        public long[] runsIn(long chunk, int segment) {
-            return index.runsIn(chunk, segment);
-        }
-
-        @Override
-        public void move(long chunk, List<ValueRun> values) {
-            index.move(chunk, values);
+        public FamilyIndex families() {
+            return index.families();
         }
 
         @Override

@@ -485,7 +485,7 @@ class SectorStoreTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {5, 7})
+    @ValueSource(ints = {6, 8})
     void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format) throws Exception {
         var files = new MemoryFiles();
         var history = new ArrayList<Logged>();
@@ -504,7 +504,7 @@ class SectorStoreTest {
         assertEquals(
                 "the store has format "
                         + format
-                        + ", and this program reads only format 6: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only format 7: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertArrayEquals(other, files.bytes("identity"));
     }

@@ -82,9 +82,8 @@ final class TestLog implements AutoCloseable {
         var state =
                 new ReplicaState(
                         ReplicaState.Status.LIVE, number, number, new Digest(number, ~number));
-        var move = LogRecord.move(number, values);
-        return new LogRecord(
-                LogRecord.Kind.PUT, number, state, number, move.runs(), move.runCount());
+        var move = LogRecord.move(number, values, new long[values.size()]);
+        return new LogRecord(LogRecord.Kind.PUT, number, state, number, move.runs());
     }
 
     long append(int number) {

@@ -1,0 +1,49 @@
+package org.keelfs.metadata.placement;
+
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.ChunkRow;
+
+/**
+ * The families that rebalancing has begun to move. A family is a chunk and its copies. They share
+ * sectors on a node, so the old node gets space back only when all of them have left. The other
+ * members therefore follow the first one, also when the disks are equally full by then. Pure.
+ */
+public final class FamilyMoves {
+    /** By key id. */
+    private final Map<Long, MoveChooser.Move> begun = new HashMap<>();
+
+    /** Families of which this walk has found a member that has to move. */
+    private final Set<Long> unfinished = new HashSet<>();
+
+    /** Whether the chunk is a copy, or may have one. */
+    static boolean hasRelatives(ChunkRow row) {
+        return row.keyId() != row.id().value() || row.frozenEpoch() != 0;
+    }
+
+    MoveChooser.@Nullable Move of(ChunkRow row) {
+        return begun.get(row.keyId());
+    }
+
+    /** Number of families on their way. */
+    public int count() {
+        return begun.size();
+    }
+
+    /** A chunk has to move to an emptier disk, now or when it can. */
+    public void onMove(ChunkRow row, MoveChooser.Move move) {
+        if (hasRelatives(row)) {
+            begun.putIfAbsent(row.keyId(), move);
+            unfinished.add(row.keyId());
+        }
+    }
+
+    /** A walk has seen all chunks. Forgets the families that have arrived. */
+    public void onWalked() {
+        begun.keySet().retainAll(unfinished);
+        unfinished.clear();
+    }
+}

@@ -1,0 +1,101 @@
+package org.keelfs.node.store;
+
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
+import org.keelfs.model.Payload;
+
+/**
+ * Finds the dead bytes of segments with shared sectors. A segment counts such a sector once for
+ * each sharer, so it looks fuller than it is. The census walks over the families with copies, a few
+ * at a time, and takes the surplus off. An error costs space or a needless compaction, never data.
+ *
+ * <p>Confined to the maintenance thread.
+ */
+final class SpaceCensus {
+    /** Time of one step: a twentieth of the usual pause of the maintenance thread. */
+    private static final long STEP_NS = 50_000_000;
+
+    private final SegmentLog log;
+    private final GroupCommit commit;
+    private final FamilyIndex families;
+
+    /**
+     * For each segment its written less its referenced bytes at the start, plus the surplus so far.
+     */
+    private final Map<Integer, Long> deadBytes = new HashMap<>();
+
+    /** End of the durable log at the start of the walk. Later sectors are left out. */
+    private long end;
+
+    /** The last family that is counted, or 0 between two walks. */
+    private long family;
+
+    SpaceCensus(SegmentLog log, GroupCommit commit, FamilyIndex families) {
+        this.log = log;
+        this.commit = commit;
+        this.families = families;
+    }
+
+    /** Goes on with the walk, or begins one if the log has grown. */
+    void step() {
+        if (family == 0 && !begin()) {
+            return;
+        }
+        long beganNs = System.nanoTime();
+        for (family = families.familyAfter(family);
+                family != 0;
+                family = families.familyAfter(family)) {
+            synchronized (families.lock(family)) {
+                count();
+            }
+            if (System.nanoTime() - beganNs > STEP_NS) {
+                return;
+            }
+        }
+        // These sharers may be in the surplus, but were not in the referenced bytes.
+        families.takeSharedCounts().forEach((segment, sectors) -> add(segment, -sectors));
+        deadBytes.forEach(
+                (number, bytes) -> {
+                    if (log.segment(number) instanceof Segment segment) {
+                        segment.noteDeadBytes(bytes);
+                    }
+                });
+        deadBytes.clear();
+    }
+
+    private boolean begin() {
+        if (end == commit.durablePosition() || families.familyAfter(0) == 0) {
+            return false;
+        }
+        end = commit.durablePosition();
+        var _ = families.takeSharedCounts();
+        log.segments()
+                .forEach(s -> deadBytes.put(s.number(), s.writtenBytes() - s.referencedBytes()));
+        return true;
+    }
+
+    private void count() {
+        var seen = new HashMap<Integer, BitSet>();
+        for (long member : families.members(family).toArray()) {
+            long[] words = families.runs(family, member);
+            for (int i = 0; i < words.length / RunWords.WORDS; i++) {
+                long location = RunWords.location(words, i);
+                if (RunWords.hasBytes(words, i) && location < end) {
+                    int segment = LogPosition.segment(location);
+                    BitSet sectors = seen.computeIfAbsent(segment, _ -> new BitSet());
+                    // Stored sectors do not overlap, so each one has a bit of its own.
+                    int from = LogPosition.offset(location) / Payload.STORED_SECTOR_BYTES;
+                    int to = from + RunWords.count(words, i);
+                    add(segment, sectors.get(from, to).cardinality());
+                    sectors.set(from, to);
+                }
+            }
+        }
+    }
+
+    private void add(int segment, long sectors) {
+        deadBytes.computeIfPresent(
+                segment, (_, bytes) -> bytes + sectors * Payload.STORED_SECTOR_BYTES);
+    }
+}
