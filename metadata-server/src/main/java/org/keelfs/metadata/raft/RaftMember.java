@@ -87,6 +87,7 @@ public final class RaftMember implements AutoCloseable {
     private final RaftGroupId group;
     private final CommittedStore store;
     private final TableMachine machine;
+    private final VoteFile vote;
     private final RaftServer server;
     private final RaftServer.Division division;
     private volatile @Nullable RatisLog log;
@@ -106,9 +107,11 @@ public final class RaftMember implements AutoCloseable {
         this.link = link;
         this.group = RaftGroupId.valueOf(file.group());
         Path storage = file.storage(setup.dataDir());
+        vote = new VoteFile(storage, setup.onFatal());
         store = new CommittedStore(setup.database(), setup.budget());
         try {
             requireWholeLog(file, storage);
+            vote.recover();
             machine = new TableMachine(store, storage, new MachineEvents());
             server = build(file, storage);
         } catch (IOException | RuntimeException e) {
@@ -125,7 +128,7 @@ public final class RaftMember implements AutoCloseable {
                     ? damaged(String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
-        link.serve(new RaftPort(server, storage, setup));
+        link.serve(new RaftPort(server, storage, vote, setup));
     }
 
     /** A member that has lost confirmed entries could elect a leader that lacks them too. */
@@ -318,6 +321,7 @@ public final class RaftMember implements AutoCloseable {
         usedTerm = term;
         electedNs = System.nanoTime();
         try {
+            vote.keep(); // The only member of a group sends no request for votes.
             // The store has all entries of earlier terms when this entry is applied.
             commit(LogEntry.newBuilder().setTerm(term).build());
         } catch (IOException e) {

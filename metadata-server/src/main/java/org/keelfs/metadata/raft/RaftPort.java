@@ -32,13 +32,15 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     private final ExecutorService votes;
     private final RaftServer server;
     private final Path storage;
+    private final VoteFile vote;
     private final BooleanSupplier isDiskFull;
     private volatile long syncedTerm = -1;
 
     /**
      * @param storage Ratis' directory of the group
      */
-    RaftPort(RaftServer server, Path storage, RaftMember.Setup setup) {
+    RaftPort(RaftServer server, Path storage, VoteFile vote, RaftMember.Setup setup) {
+        this.vote = vote;
         this.server = server;
         this.storage = storage;
         this.isDiskFull = setup.isDiskFull();
@@ -96,6 +98,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
                 var message = InstallSnapshotRequestProto.parseFrom(bytes);
                 check(rpc, message.getServerRequest());
                 InstallSnapshotReplyProto reply = server.installSnapshot(message);
+                syncTerm(reply.getTerm());
                 if (message.getSnapshotChunk().getDone()) {
                     AtomicFile.fsync(storage);
                     syncVote();
@@ -127,9 +130,9 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         }
     }
 
-    /** Ratis renames the file with its term and vote, but does not sync the directory. */
+    /** Runs before a message with a new term or a vote leaves this member. */
     void syncVote() throws IOException {
-        AtomicFile.fsync(storage.resolve("current"));
+        vote.keep();
     }
 
     @Override

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -164,6 +165,36 @@ class RaftMemberTest {
         second.start();
         commit(TestMember.awaitLeader(first, second).getValue(), new Put(3, 1, 0));
         awaitVolumes(3, second);
+    }
+
+    @Test
+    void aMemberEndsWithoutItsVoteAndStartsWithTheLastWholeOne() throws IOException {
+        commit(log, new Put(2, 1, 0));
+        second.close();
+        first.close();
+        Path file = second.storage().resolve("current/raft-meta");
+        String whole = Files.readString(file);
+        var failures = new ArrayList<Throwable>();
+        var vote = new VoteFile(second.storage(), failures::add);
+
+        leaveEmpty(file);
+        assertThrows(IOException.class, vote::keep);
+        assertEquals(1, failures.size());
+        vote.recover();
+        assertEquals(whole, Files.readString(file));
+
+        leaveEmpty(file);
+        leaveEmpty(first.storage().resolve("current/raft-meta"));
+        first.start();
+        second.start();
+        commit(TestMember.awaitLeader(first, second).getValue(), new Put(3, 1, 0));
+        awaitVolumes(3, second);
+    }
+
+    /** As Ratis does on a full disk. */
+    private static void leaveEmpty(Path file) throws IOException {
+        Files.delete(file);
+        Files.createFile(file);
     }
 
     @Test
