@@ -174,7 +174,7 @@ public class SealRound extends AskingRound<SealOutcome> {
                 && digest != null
                 && installed().size() >= openingQuorum()
                 && (!awaitsJoining() || installed().containsAll(joining))) {
-            if (grant.mode() == ChunkGrant.Mode.SHARED) {
+            if (grant.mode() != ChunkGrant.Mode.WRITE) {
                 installAtLateReplicas(digest, out);
             }
             finish(new SealOutcome.Sealed(grant.epoch(), installed(), digest), out);
@@ -182,9 +182,10 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     /**
-     * No host of a shared device catches a replica up (R8). So a replica that is only late would
-     * have no vote until the metadata server draws another epoch. The round does not wait for the
-     * answer: a replica with other contents refuses this INSTALL.
+     * No reader and no host of a shared device catches a replica up (R8). So a replica that is only
+     * late would have no vote until the metadata server draws another epoch, and a copy could not
+     * begin with its sectors. The round does not wait for the answer: a replica with other contents
+     * refuses this INSTALL.
      */
     private void installAtLateReplicas(Digest wanted, RoundEffects<SealOutcome> out) {
         var install = new RegisterRequest.Install(grant.chunk(), grant.epoch(), List.of(), wanted);

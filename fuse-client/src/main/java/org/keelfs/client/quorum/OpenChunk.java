@@ -55,6 +55,7 @@ public class OpenChunk {
     private final ChunkGrant grant;
     private final long keyId;
     private final long yieldsBefore;
+
     private final byte[] wrappedKey;
     private final Map<NodeId, AtomicInteger> onTheirWay = new ConcurrentHashMap<>();
 
@@ -106,6 +107,7 @@ public class OpenChunk {
      */
     OpenChunk(Shared shared, Layout layout, ChunkGrant grant, long yieldsBefore) {
         this.yieldsBefore = yieldsBefore;
+
         this.shared = shared;
         this.inode = new InodeId(layout.getInode());
         this.index = layout.getChunkIndex();

@@ -281,7 +281,7 @@ public final class Layouts {
     }
 
     private void settle(Work work) {
-        var sealed = work.unsettled().stream().map(this::sealedByNode).toList();
+        var sealed = work.unsettled().stream().map(chunk -> sealedByNode(chunk, true)).toList();
         var _ =
                 CompletableFuture.allOf(sealed.toArray(CompletableFuture<?>[]::new))
                         .thenRunAsync(
@@ -321,12 +321,12 @@ public final class Layouts {
         if (row == null || row.opened() || work.maySeal(row)) {
             return CompletableFuture.completedFuture(answer);
         }
-        return sealedByNode(answer);
+        return sealedByNode(answer, false);
     }
 
-    private CompletableFuture<ChunkAnswer> sealedByNode(ChunkAnswer answer) {
+    private CompletableFuture<ChunkAnswer> sealedByNode(ChunkAnswer answer, boolean beforeCopy) {
         ChunkRow row = Objects.requireNonNull(answer.chunk());
-        return seals.seal(row, answer.hint())
+        return seals.seal(row, answer.hint(), beforeCopy)
                 .thenComposeAsync(
                         _ ->
                                 log.submit(

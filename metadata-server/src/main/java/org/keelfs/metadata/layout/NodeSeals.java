@@ -42,7 +42,11 @@ final class NodeSeals {
     private static final long QUEUED_MAX_NS = 2_000_000_000L;
 
     private record Order(
-            ChunkRow row, @Nullable Hint hint, long sinceNs, CompletableFuture<Void> done) {}
+            ChunkRow row,
+            @Nullable Hint hint,
+            boolean beforeCopy,
+            long sinceNs,
+            CompletableFuture<Void> done) {}
 
     private final ServiceContext context;
     private final NodeTable nodes;
@@ -59,8 +63,14 @@ final class NodeSeals {
     }
 
     /** Completes when a majority is sealed in the row's epoch. Call it only once for an epoch. */
-    CompletableFuture<Void> seal(ChunkRow row, @Nullable Hint hint) {
-        var order = new Order(row, hint, context.clock().nanoTime(), new CompletableFuture<>());
+    CompletableFuture<Void> seal(ChunkRow row, @Nullable Hint hint, boolean beforeCopy) {
+        var order =
+                new Order(
+                        row,
+                        hint,
+                        beforeCopy,
+                        context.clock().nanoTime(),
+                        new CompletableFuture<>());
         queued.add(order);
         sendNext();
         return order.done;
@@ -108,7 +118,11 @@ final class NodeSeals {
                         .setSectors(RegisterCodec.CHUNK_SECTORS_MAX)
                         .setEpoch(row.epoch())
                         .setCopy(row.origin() != null)
-                        .setOnlySeal(true);
+                        .setOnlySeal(true)
+                        .setAwaitsLate(
+                                order.beforeCopy
+                                        && row.replicas().nodes().stream()
+                                                .allMatch(node -> nodes.answers(node, nowNs)));
         if (order.hint != null) {
             request.setHint(CapabilityIssuer.encode(order.hint));
         }

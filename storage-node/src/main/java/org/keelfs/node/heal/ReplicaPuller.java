@@ -95,6 +95,12 @@ public final class ReplicaPuller implements AutoCloseable {
     /** The same where replicas are healed: the seal may carry a whole chunk to each. */
     private static final long HEAL_NS = 20_000_000_000L;
 
+    /**
+     * A copy follows the seal at once. A replica that is not sealed by then would need all of its
+     * bytes again.
+     */
+    private static final long LATE_NS = 50_000_000;
+
     private final SectorStore store;
     private final ChunkIndex index;
     private final Scrubber scrubber;
@@ -234,7 +240,9 @@ public final class ReplicaPuller implements AutoCloseable {
         } else {
             round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
         }
-        SealOutcome outcome = new RoundCaller<SealOutcome>(calls, onProgress).run(round);
+        SealOutcome outcome =
+                new RoundCaller<SealOutcome>(calls, onProgress)
+                        .run(round, order.getAwaitsLate() ? LATE_NS : 0);
         if (!(outcome instanceof SealOutcome.Sealed opened)) {
             throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);
         }

@@ -35,6 +35,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private final List<RpcReply> kept = new ArrayList<>();
 
     private @Nullable O outcome;
+    private int unanswered;
     private volatile boolean over;
 
     private record Arrived(NodeId from, RegisterRequest request, @Nullable RpcReply reply) {}
@@ -47,7 +48,10 @@ final class RoundCaller<O> implements RoundEffects<O> {
         this.calls = calls;
     }
 
-    O run(Round<O> round) throws InterruptedException {
+    /**
+     * @param lateNs time that the answers which the round does not need may take
+     */
+    O run(Round<O> round, long lateNs) throws InterruptedException {
         try {
             round.start(System.nanoTime(), this);
             O result = outcome;
@@ -65,9 +69,16 @@ final class RoundCaller<O> implements RoundEffects<O> {
                 }
                 result = outcome;
             }
+            awaitLate(System.nanoTime() + lateNs);
             return result;
         } finally {
             end();
+        }
+    }
+
+    private void awaitLate(long deadlineNs) throws InterruptedException {
+        while (unanswered > 0 && next(deadlineNs) instanceof Arrived late) {
+            release(late.reply);
         }
     }
 
@@ -78,6 +89,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
                 TimeUnit.NANOSECONDS.timedWait(arrived, leftNs);
                 leftNs = deadlineNs - System.nanoTime();
             }
+            unanswered -= arrived.isEmpty() ? 0 : 1;
             return arrived.poll();
         }
     }
@@ -122,6 +134,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
         if (!inFlight.add(to, request)) {
             return;
         }
+        unanswered++;
         var _ =
                 calls.send(to, request)
                         .whenComplete((reply, _) -> arrive(new Arrived(to, request, reply)));
