@@ -62,6 +62,9 @@ public enum Metric {
             "keelfs_cluster_packed_bytes",
             "Space of packs: data, stored in fragments, and saved against replicas",
             "kind"),
+    CLUSTER_SNAPSHOTS("keelfs_cluster_snapshots", "Snapshots of all volumes"),
+    CLUSTER_FAILING_SCHEDULES(
+            "keelfs_cluster_failing_schedules", "Snapshot schedules whose last attempt has failed"),
     CLUSTER_PROBLEMS("keelfs_cluster_problems", "Problems that keelfs status names; 0: healthy"),
     CLUSTER_HEALING(
             "keelfs_cluster_healing_chunks", "Chunks that are being copied to another node"),

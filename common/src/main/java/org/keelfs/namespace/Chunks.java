@@ -1,7 +1,9 @@
 package org.keelfs.namespace;
 
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 
 /** Chunk maps: fills and empties positions, and counts references. */
@@ -116,5 +118,20 @@ public final class Chunks {
             throw new InvariantViolation("a chunk map holds " + id + ", which does not exist");
         }
         return chunk;
+    }
+
+    /**
+     * The file that the chunk was last written for: in a snapshot if only that has the chunk there,
+     * else the live one. Null: both are gone.
+     */
+    public static @Nullable InodeRow fileOf(Tables tables, ChunkRow chunk) {
+        InodeId old =
+                chunk.id().equals(tables.chunkAt(chunk.inode(), chunk.index()))
+                        ? null
+                        : tables.snapshots()
+                                .holderOf(
+                                        new ChunkPosition(chunk.inode(), chunk.index()),
+                                        chunk.id());
+        return tables.inode(old == null ? chunk.inode() : old);
     }
 }

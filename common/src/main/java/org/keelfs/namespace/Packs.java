@@ -11,9 +11,11 @@ public final class Packs {
     /** The pack that has or lies below the chunk at this position, or 0. */
     public static long at(NamespaceTables tables, InodeId inode, long index) {
         ChunkId id = tables.chunkAt(inode, index);
-        if (id == null) {
-            return 0;
-        }
+        return id == null ? 0 : of(tables, id);
+    }
+
+    /** The pack that has or lies below this chunk, or 0. */
+    public static long of(NamespaceTables tables, ChunkId id) {
         if (tables.chunk(id) instanceof ChunkRow row) {
             return row.pack();
         }

@@ -3,6 +3,8 @@ package org.keelfs.namespace;
 import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 
 /**
@@ -62,4 +64,26 @@ public interface SnapshotTables {
      */
     @Nullable InodeId forEachSavedInode(
             int volume, int from, int to, InodeId after, SavedInodeVisitor visitor);
+
+    /**
+     * The old inode whose layer has this chunk at this position of a live or deleted file, or null.
+     */
+    @Nullable InodeId holderOf(ChunkPosition at, ChunkId chunk);
+
+    /**
+     * Compares the snapshots, their lists, their old rows and the index of these.
+     *
+     * @param onRow may throw to end the check
+     * @return the contradictions, each as half a sentence
+     */
+    List<String> check(Runnable onRow);
+
+    @Nullable ScheduleRow schedule(int volume);
+
+    /** The schedules of all volumes. A removed volume has none. */
+    List<ScheduleRow> schedules();
+
+    void putSchedule(ScheduleRow row);
+
+    void deleteSchedule(int volume);
 }

@@ -208,6 +208,7 @@ public record ClusterHealth(StatusReply status) {
         }
         addMembers(all);
         addSpace(all);
+        all.addAll(SnapshotReport.problems(status));
         for (MountStatus mount : status.getMountsList()) {
             String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
             addClock(all, name, mount.getClockAheadMs());
@@ -374,6 +375,16 @@ public record ClusterHealth(StatusReply status) {
         if (free * 100 < total * 10) {
             String text = "less than 10 % of all space is free: writes will fail soon";
             all.add(new Concern("space:90", text, Duration.ZERO));
+        }
+        long snapshots = status.getSnapshots().getSnapshots();
+        if (snapshots > 0
+                && (free * 100 < total * 20
+                        || status.getMetadataFreeBytes() * 100
+                                < status.getMetadataTotalBytes() * FREE_MIN)) {
+            String text =
+                    "disks fill, and deleted files keep their space in %s: see keelfs snapshot list"
+                            .formatted(Plural.of(snapshots, "snapshot"));
+            all.add(new Concern("space:snapshots", text, Duration.ZERO));
         }
     }
 

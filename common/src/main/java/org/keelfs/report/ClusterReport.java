@@ -32,6 +32,7 @@ public record ClusterReport(
         long chunks,
         List<Missing> missing,
         PackReport packs,
+        SnapshotReport snapshots,
         long sharedHostChunks,
         long sharedRackChunks,
         Healing healing,
@@ -133,6 +134,7 @@ public record ClusterReport(
                         .map(each -> new Missing(each.getLeft(), each.getOf(), each.getChunks()))
                         .toList(),
                 PackReport.of(status),
+                SnapshotReport.of(status),
                 status.getSharedHostChunks(),
                 status.getSharedRackChunks(),
                 new Healing(

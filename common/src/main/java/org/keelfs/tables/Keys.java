@@ -23,7 +23,7 @@ import org.keelfs.base.Invariant;
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
  * PACK 1 pack:8, 2 chunk:8, 3 fragment:8, 4 volume:4 fingerprint:32, 5
- * CLUSTER 80 volume:4 number:4, 81 volume:4                 PAST and LAYER: see PastRows
+ * CLUSTER 80 volume:4 number:4, 81 and 85 volume:4          PAST and LAYER: see PastRows
  * </pre>
  */
 final class Keys {
@@ -63,6 +63,7 @@ final class Keys {
 
     static final byte SNAPSHOT = 80;
     static final byte LAYERS = 81;
+    static final byte SCHEDULE = 85;
 
     private Keys() {}
 

@@ -1,6 +1,7 @@
 package org.keelfs.tables;
 
 import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.List;
 import org.keelfs.namespace.SnapshotRow;
 
@@ -19,12 +20,16 @@ record LayerList(int volume, byte[] value) {
 
     static void put(
             KeySpace keys, int volume, int lastNumber, long changedMs, List<SnapshotRow> rows) {
+        keys.put(Family.CLUSTER, Keys.of(Keys.LAYERS, volume), encode(lastNumber, changedMs, rows));
+    }
+
+    private static byte[] encode(int lastNumber, long changedMs, List<SnapshotRow> rows) {
         ByteBuffer value =
                 ByteBuffer.allocate(HEADER_BYTES + Integer.BYTES * rows.size())
                         .putInt(lastNumber)
                         .putLong(changedMs);
         rows.forEach(row -> value.putInt(row.deleting() ? -row.number() : row.number()));
-        keys.put(Family.CLUSTER, Keys.of(Keys.LAYERS, volume), value.array());
+        return value.array();
     }
 
     /** The last number that was drawn. */
@@ -46,6 +51,12 @@ record LayerList(int volume, byte[] value) {
             }
         }
         return 0;
+    }
+
+    /** Whether this is the list of these rows. */
+    boolean lists(List<SnapshotRow> rows) {
+        return lastNumber() >= top()
+                && Arrays.equals(value, encode(lastNumber(), changedMs(), rows));
     }
 
     /** The newest snapshot, also if it is being deleted; or 0. */

@@ -81,6 +81,7 @@ record StoredRemovedVolumes(KeySpace keys) implements RemovedVolumeTables {
     @Override
     public void begin(VolumeRow volume) {
         keys.delete(Family.CLUSTER, Keys.of(Keys.VOLUME, volume.id()));
+        keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume.id()));
         put(RemovedVolumeRow.of(volume));
         var people = new StoredPeople(keys);
         people.members(volume.id())

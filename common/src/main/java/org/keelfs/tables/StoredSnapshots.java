@@ -8,10 +8,13 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.ScheduleRow;
 import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.SnapshotTables;
 import org.keelfs.namespace.Tables;
@@ -215,5 +218,66 @@ final class StoredSnapshots implements SnapshotTables {
     public @Nullable InodeId forEachSavedInode(
             int volume, int from, int to, InodeId after, SavedInodeVisitor visitor) {
         return new LayerMerge(tables, past, volume, from, to).forEach(after, visitor);
+    }
+
+    @Override
+    public @Nullable InodeId holderOf(ChunkPosition at, ChunkId chunk) {
+        List<InodeId> found = new ArrayList<>();
+        past.forEachFrom(
+                new RowKey(Family.MAP, Keys.ofChunkAt(at.inode().value(), at.index())),
+                0,
+                version -> {
+                    InodeId old = at.inode().inSnapshot(version.layer());
+                    if (chunk.equals(tables.chunkAt(old, at.index()))) {
+                        found.add(old);
+                    }
+                    return found.isEmpty();
+                });
+        return found.isEmpty() ? null : found.getFirst();
+    }
+
+    @Override
+    public List<String> check(Runnable onRow) {
+        return new LayerCheck(keys, all(), onRow).run();
+    }
+
+    @Override
+    public @Nullable ScheduleRow schedule(int volume) {
+        byte[] value = keys.get(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume));
+        return value == null ? null : scheduleOf(volume, value);
+    }
+
+    @Override
+    public List<ScheduleRow> schedules() {
+        List<ScheduleRow> rows = new ArrayList<>();
+        byte[] prefix = {Keys.SCHEDULE};
+        keys.scan(
+                Family.CLUSTER,
+                prefix,
+                prefix,
+                (key, value) -> rows.add(scheduleOf(Keys.intAt(key, 1), value)));
+        return rows;
+    }
+
+    private static ScheduleRow scheduleOf(int volume, byte[] value) {
+        Rows.Schedule in = RowMessages.parse(Rows.Schedule.parser(), value);
+        return new ScheduleRow(volume, in.getKeep(), in.getFailure());
+    }
+
+    @Override
+    public void putSchedule(ScheduleRow row) {
+        keys.put(
+                Family.CLUSTER,
+                Keys.of(Keys.SCHEDULE, row.volume()),
+                Rows.Schedule.newBuilder()
+                        .setKeep(row.keep())
+                        .setFailure(row.failure())
+                        .build()
+                        .toByteArray());
+    }
+
+    @Override
+    public void deleteSchedule(int volume) {
+        keys.delete(Family.CLUSTER, Keys.of(Keys.SCHEDULE, volume));
     }
 }

@@ -16,9 +16,12 @@ import org.keelfs.namespace.InodeEdit;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.PersonRow;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.SessionPermissions;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeOwner;
+import org.keelfs.namespace.VolumeRow;
 
 /**
  * Decides when a pack may take the place of a chunk (DESIGN, "Packs"). Pure.
@@ -77,11 +80,25 @@ public class PackRules {
             }
             FsException.require(
                     !rights.isLimited()
-                            || !(row.isFrozen()
-                                    || tables.snapshots().shares(at.inode(), at.index())),
+                            || (!row.isFrozen()
+                                    && (!tables.snapshots().shares(at.inode(), at.index())
+                                            || ownsVolume(tables, rights, file))),
                     Errno.EPERM,
                     "only the role root packs a chunk that other files or snapshots share");
         }
+    }
+
+    /**
+     * The owner of a private volume may delete its snapshots. So they need no protection from her
+     * packs.
+     */
+    private static boolean ownsVolume(Tables tables, SessionRights rights, InodeRow file) {
+        return rights.isPerson()
+                && tables.volume(file.volume()) instanceof VolumeRow volume
+                && volume.owner() instanceof VolumeOwner owner
+                && tables.people().person(owner.user()) instanceof PersonRow person
+                && person.account().equals(owner.account())
+                && rights.hasUid(person.uid());
     }
 
     /** Whether nobody has written the chunk since a reader got it in this epoch, and nobody can. */

@@ -72,6 +72,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.snapshot.ChangeService;
 import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
+import org.keelfs.metadata.snapshot.SnapshotScheduler;
 import org.keelfs.metadata.snapshot.SnapshotService;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
@@ -287,7 +288,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours, gate);
         var maker = new SnapshotMaker(context, sessions, table, layouts);
-        RpcRoutes routes = longReads(base, context, maker);
+        RpcRoutes routes = longReads(base, context, maker, marks);
         new MountService(log, gate, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
@@ -305,7 +306,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     /** The services that need threads for long reads. */
-    private RpcRoutes longReads(Base base, ServiceContext context, SnapshotMaker maker) {
+    private RpcRoutes longReads(
+            Base base, ServiceContext context, SnapshotMaker maker, LogMarks marks) {
         ExecutorService readers = ServerMonitoring.threads("keelfs-audit-");
         opened(readers::shutdownNow);
         startTicks(base, audit::tick);
@@ -314,8 +316,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         new QuotaLists(base.log(), readers).addTo(routes);
         new ChangeService(base.log(), readers).addTo(routes);
         var deletions = new SnapshotDeletions(context);
-        startTicks(base, deletions::tick);
-        new SnapshotService(context, maker, deletions, readers).addTo(routes);
+        var scheduler =
+                new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);
+        startTicks(base, deletions::tick, scheduler::tick);
+        new SnapshotService(context, maker, deletions, scheduler, readers).addTo(routes);
         return routes;
     }
 

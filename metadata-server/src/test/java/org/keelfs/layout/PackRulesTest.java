@@ -35,7 +35,10 @@ import org.keelfs.namespace.PackForm;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackTotals;
 import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.PersonRow;
+import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.tables.StoredTables;
 
@@ -181,5 +184,28 @@ final class PackRulesTest {
         assertTrue(drafts.isPending(new ChunkId(11)));
         drafts.onEnded(committing);
         assertFalse(drafts.isPending(new ChunkId(11)));
+    }
+
+    @Test
+    void aChunkOfASnapshotIsPackedByTheOwnerOfAPrivateVolumeOnly() {
+        tables.snapshots().add(new SnapshotRow(1, 1, "s", 0, false, false, new byte[0]));
+        var alice = new SessionRights(VolumeRole.WRITER, IDS, IDS, 1000);
+        tables.people().putPerson(new PersonRow("alice", 1000, "account", 0, List.of()));
+        assertRefused(Errno.EPERM, alice);
+        tables.putVolume(
+                new VolumeRow(
+                        1,
+                        "main",
+                        1 << 20,
+                        3,
+                        new byte[0],
+                        InodeId.ROOT,
+                        new VolumeOwner("alice", "account", "r", 0, new byte[0])));
+        assertRefused(
+                Errno.EPERM, new SessionRights(VolumeRole.WRITER, IdRanges.of(1001), IDS, 1001));
+        tables.putChunk(chunk.frozen());
+        assertRefused(Errno.EPERM, alice);
+        tables.putChunk(chunk);
+        rules.commit(tables, draft(alice, AT, CHUNK, PACK), HASHES);
     }
 }

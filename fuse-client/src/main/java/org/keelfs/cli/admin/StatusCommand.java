@@ -12,6 +12,7 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
+import org.keelfs.report.SnapshotReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
@@ -113,6 +114,7 @@ public final class StatusCommand implements Callable<Integer> {
         if (status.getPacks().getPacks() > 0) {
             System.out.println(PackReport.of(status).line());
         }
+        SnapshotReport.lines(status).forEach(System.out::println);
         List<String> roots = status.getRootHostsList();
         if (!roots.isEmpty()) {
             System.out.printf(

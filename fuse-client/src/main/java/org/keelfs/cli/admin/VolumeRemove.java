@@ -10,6 +10,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.CliException;
@@ -27,7 +28,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "remove",
         description = {
-            "Removes a volume with all its files, for ever. Asks for the volume's name first.",
+            "Removes a volume with all its files and snapshots, for ever. Asks for the volume's name first.",
             "An administrator removes any volume, and a person her own private ones. The server frees the space in steps, also after Ctrl-C."
         })
 final class VolumeRemove implements Callable<Integer> {
@@ -77,7 +78,11 @@ final class VolumeRemove implements Callable<Integer> {
     private void remove(AdminConnection server, VolumeInfo volume)
             throws IOException, InterruptedException {
         if (!yes) {
-            confirm(volume);
+            confirm(
+                    volume,
+                    server.snapshots(name, false).getSnapshotsList().stream()
+                            .filter(each -> !each.getDeleting())
+                            .count());
         }
         var request =
                 VolumeRemoveRequest.newBuilder()
@@ -90,14 +95,14 @@ final class VolumeRemove implements Callable<Integer> {
         }
     }
 
-    private void confirm(VolumeInfo volume) throws IOException {
+    private void confirm(VolumeInfo volume, long snapshots) throws IOException {
         String owner =
                 volume.getOwner().isEmpty()
                         ? ""
                         : " (private, owner " + Printable.of(volume.getOwner()) + ")";
         System.err.printf(
-                "type the name of the volume %s%s to delete all its files for ever:%n",
-                name, owner);
+                "type the name of the volume %s%s to delete all its files%s for ever:%n",
+                name, owner, snapshots == 0 ? "" : " and its " + Plural.of(snapshots, "snapshot"));
         String typed =
                 new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))
                         .readLine();

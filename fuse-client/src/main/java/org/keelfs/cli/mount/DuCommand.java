@@ -14,6 +14,7 @@ import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.Table;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.fuse.kernel.MountQuestions;
+import org.keelfs.model.InodeId;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -84,6 +85,10 @@ public final class DuCommand implements Callable<Integer> {
 
     private static String askMount(Path path) throws IOException {
         var _ = MountTable.mountOf(path.toRealPath());
+        if (Files.isDirectory(path)
+                && new InodeId((Long) Files.getAttribute(path, "unix:ino")).isOld()) {
+            throw new CliException(ExitCode.FAILURE, MountQuotas.NO_SUMS);
+        }
         return MountQuestions.ask(path, MountQuotas.USAGE.toString());
     }
 

@@ -163,7 +163,8 @@ final class PackRun {
             step.run();
         } catch (FsException e) {
             switch (e.errno()) {
-                case EACCES, EPERM -> omit(file, Omission.REFUSED);
+                case EACCES -> omit(file, Omission.REFUSED);
+                case EPERM -> omit(file, Omission.ROOT_ONLY);
                 case ENOENT, ESTALE -> omit(file, Omission.CHANGED);
                 case EAGAIN, EIO -> {
                     if (hasChanged(file)) {

@@ -19,6 +19,7 @@ final class PackTally {
         SMALL,
         CHANGED,
         REFUSED,
+        ROOT_ONLY,
         FAILED
     }
 
@@ -30,6 +31,8 @@ final class PackTally {
      * @param warmFiles that have changed within the age of their rule
      * @param smallFiles that are smaller than the size of their rule
      * @param refusedFiles with the directories that may not be listed
+     * @param rootOnlyFiles those of the refused files that the role root could pack, although the
+     *     user may write them
      * @param failures the first ones, each with its path
      */
     record RunSummary(
@@ -42,6 +45,7 @@ final class PackTally {
             long smallFiles,
             long changedFiles,
             long refusedFiles,
+            long rootOnlyFiles,
             long failedFiles,
             List<String> failures) {
         /** One line, and further ones if files were left out. */
@@ -59,11 +63,18 @@ final class PackTally {
                         "%nfiles not due: %d changed within --after, %d smaller than --min-size"
                                 .formatted(warmFiles, smallFiles);
             }
+            String why =
+                    rootOnlyFiles == 0
+                            ? ""
+                            : "%n%s the role root: a snapshot or a clone shares the chunks, or the file is append-only"
+                                    .formatted(
+                                            Plural.of(rootOnlyFiles, "file needs", "files need"));
             return changedFiles + refusedFiles + failedFiles == 0
                     ? done
                     : done
                             + "%nfiles left out: %d changed meanwhile, %d may not be packed, %d failed"
-                                    .formatted(changedFiles, refusedFiles, failedFiles);
+                                    .formatted(changedFiles, refusedFiles, failedFiles)
+                            + why;
         }
     }
 
@@ -100,7 +111,9 @@ final class PackTally {
                 files.getOrDefault(Omission.WARM, 0L),
                 files.getOrDefault(Omission.SMALL, 0L),
                 files.getOrDefault(Omission.CHANGED, 0L),
-                files.getOrDefault(Omission.REFUSED, 0L),
+                files.getOrDefault(Omission.REFUSED, 0L)
+                        + files.getOrDefault(Omission.ROOT_ONLY, 0L),
+                files.getOrDefault(Omission.ROOT_ONLY, 0L),
                 files.getOrDefault(Omission.FAILED, 0L),
                 List.copyOf(failures));
     }

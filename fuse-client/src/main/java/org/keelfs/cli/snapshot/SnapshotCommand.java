@@ -33,7 +33,8 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             SnapshotCommand.CreateSnapshot.class,
             SnapshotCommand.ListSnapshots.class,
-            SnapshotCommand.DeleteSnapshot.class
+            SnapshotCommand.DeleteSnapshot.class,
+            ScheduleCommand.class
         })
 public final class SnapshotCommand {
     /** The limit of a name in a request. */
@@ -69,6 +70,12 @@ public final class SnapshotCommand {
     static void requireShort(String name) {
         if (name.getBytes(StandardCharsets.UTF_8).length > NAME_BYTES_MAX) {
             throw new CliException(ExitCode.USAGE, "this name is too long");
+        }
+    }
+
+    static void warn(SnapshotReply reply) {
+        if (!reply.getMessage().isEmpty()) {
+            System.err.println("warning: " + Printable.of(reply.getMessage()));
         }
     }
 
@@ -119,9 +126,7 @@ public final class SnapshotCommand {
                                                                         ByteString.copyFrom(
                                                                                 call))));
             }
-            if (!reply.getMessage().isEmpty()) {
-                System.err.println("warning: " + Printable.of(reply.getMessage()));
-            }
+            warn(reply);
             if (json) {
                 JsonOutput.print(ListedSnapshot.of(reply.getSnapshot(), false));
             } else {

@@ -1,5 +1,6 @@
 package org.keelfs.it.monitor;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -342,6 +343,23 @@ final class DashboardTest {
             browser.await("#users", "4321");
         } finally {
             cluster.admin("quota", "remove", "--user", "4321").orThrow();
+            browser.open(link());
+            browser.await("#nodes", "node" + NODES);
+        }
+    }
+
+    @Test
+    void thePageSnapshotsShowsTheScheduleAndItsSnapshots() {
+        cluster.admin("snapshot", "schedule", "--keep", "9999d:1").orThrow();
+        try {
+            await().atMost(SHELL)
+                    .pollInterval(Duration.ofSeconds(1))
+                    .until(() -> cluster.admin("snapshot", "list").orThrow().contains("schedule"));
+            browser.element("nav a[href='snapshots.html']").click();
+            browser.await("#volumes", "9999d:1");
+            browser.await("#snapshots", "schedule");
+        } finally {
+            cluster.admin("snapshot", "schedule", "--off").orThrow();
             browser.open(link());
             browser.await("#nodes", "node" + NODES);
         }

@@ -48,6 +48,7 @@ final class PrivateVolumeTest {
             leavesAProgramWaiting(devices);
             keepsTheLimitsOfPosix(devices);
             hasAQuotaWithoutAKey(devices);
+            hasSnapshots(devices);
             ByteString oldSlot = isShared(devices);
             isTakenBack(devices, oldSlot);
             onlyHerHostNamesTheWait(devices);
@@ -190,5 +191,17 @@ final class PrivateVolumeTest {
         done
         """
                         .formatted(secret, control, devices.cluster().mount()));
+    }
+
+    /** The operator makes and lists snapshots without a key. */
+    private void hasSnapshots(Devices devices) {
+        devices.run(
+"""
+secret=%s; same first $(on alice snapshot create first)
+same $secret $(on alice get .snapshots/first/$secret/$secret.txt -)
+same "the volume diary keeps 9999d:1" "$(on alice snapshot schedule --keep 9999d:1)"
+until [[ $(admin snapshot list --volume diary) == *schedule* ]]; do sleep 0.5; done
+"""
+                        .formatted(secret));
     }
 }

@@ -195,4 +195,18 @@ while not os.path.exists(os.environ["TWINS"] + "/stop"):
             return files.count();
         }
     }
+
+    @Test
+    void theCommandsMakeReadAndDeleteASnapshot() {
+        sh("mkdir cli; echo old >cli/file");
+        assertEquals("by-hand\n", cluster.admin("snapshot", "create", "by-hand").orThrow());
+        sh("rm cli/file; sync cli");
+        assertEquals("old\n", cluster.admin("get", ".snapshots/by-hand/cli/file", "-").orThrow());
+        String listed =
+                cluster.keelfs("snapshot", "list", "--config", cluster.config("mount1").toString())
+                        .orThrow();
+        assertTrue(listed.matches("(?s).*by-hand +\\S+Z +command +\\S+ \\S*B +ready.*"), listed);
+        cluster.admin("snapshot", "delete", "by-hand").orThrow();
+        sh("fails 'No such file' ls .snapshots/by-hand");
+    }
 }

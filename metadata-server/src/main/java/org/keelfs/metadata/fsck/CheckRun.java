@@ -267,7 +267,7 @@ final class CheckRun implements Runnable {
         }
         // The first file of a cloned chunk may be gone. The ranges then count from the chunk's
         // begin.
-        InodeRow file = tables.inode(row.inode());
+        InodeRow file = Chunks.fileOf(tables, row);
         long begin = file == null ? 0 : row.index() * Chunks.chunkBytes(tables, file);
         var ranges = new StringJoiner(", ", "bytes ", file == null ? " of " + row.id() : "");
         int more = part.sectors();

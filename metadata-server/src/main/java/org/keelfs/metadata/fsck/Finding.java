@@ -81,6 +81,8 @@ record Finding(
         COUNTER,
         /** An index of the packs that contradicts a row. */
         INDEX,
+        /** The old rows of snapshots contradict their index or their list. */
+        LAYERS,
         /** A wrong sum of bytes or files, which quotas and {@code keelfs du} use. */
         USAGE,
 

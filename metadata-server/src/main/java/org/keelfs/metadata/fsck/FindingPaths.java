@@ -1,6 +1,7 @@
 package org.keelfs.metadata.fsck;
 
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -10,12 +11,14 @@ import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.audit.AuditPaths;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 
@@ -57,6 +60,7 @@ final class FindingPaths {
         if (!files.isEmpty()) {
             forEachInode(this::searchChunks);
             files.values().forEach(wanted::addAll);
+            searchSnapshots();
         }
         if (!wanted.isEmpty()) {
             forEachInode(row -> searchNames(row, wanted));
@@ -89,6 +93,48 @@ final class FindingPaths {
         } while (entries.size() == TableCheck.PAGE);
     }
 
+    /**
+     * A layer holds a chunk for its snapshot, and for older ones. The first and the last of these
+     * are named.
+     */
+    private void searchSnapshots() {
+        for (SnapshotRow layer : tables.snapshots().all()) {
+            List<SnapshotRow> upToLayer =
+                    tables.snapshots().of(layer.volume()).stream()
+                            .filter(each -> each.number() <= layer.number())
+                            .toList();
+            tables.snapshots()
+                    .forEachSavedChunk(
+                            layer,
+                            (file, entry) -> {
+                                steps.onRows(0);
+                                noteOld(entry.chunk(), file, entry, upToLayer);
+                                if (wantsPacks) {
+                                    noteOld(
+                                            new ChunkId(Packs.of(tables, entry.chunk())),
+                                            file,
+                                            entry,
+                                            upToLayer);
+                                }
+                            });
+        }
+    }
+
+    private void noteOld(
+            ChunkId id, InodeId file, ChunkMapEntry entry, List<SnapshotRow> snapshots) {
+        Set<InodeId> found = files.get(id);
+        if (found == null) {
+            return;
+        }
+        for (List<SnapshotRow> order : List.of(snapshots, snapshots.reversed())) {
+            order.stream()
+                    .map(each -> file.inSnapshot(each.number()))
+                    .filter(old -> entry.chunk().equals(tables.chunkAt(old, entry.index())))
+                    .findFirst()
+                    .ifPresent(found::add);
+        }
+    }
+
     private void note(ChunkId id, InodeRow file) {
         Set<InodeId> found = files.get(id);
         if (found != null) {
@@ -118,10 +164,17 @@ final class FindingPaths {
         if (found == null || found.isEmpty()) {
             return finding.inode() == null ? "" : of(finding.inode());
         }
-        return found.stream().map(this::of).collect(Collectors.joining(", "));
+        // The report cuts the beginning of a long text, so live files come last.
+        return found.stream()
+                .sorted(Comparator.comparing(inode -> !inode.isOld()))
+                .map(this::of)
+                .collect(Collectors.joining(", "));
     }
 
     private String of(InodeId inode) {
+        if (inode.isOld() && tables.inode(inode) instanceof InodeRow old) {
+            return new AuditPaths(tables, old.volume()).of(inode);
+        }
         var path = new StringBuilder();
         InodeId at = inode;
         for (int depth = 0; depth < DEPTH_MAX; depth++) {

@@ -17,6 +17,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.Fragment;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.PackRow;
@@ -141,7 +142,7 @@ final class PackSearch {
     ChunkChange.@Nullable Repacked repack(ChunkRow row, PackName name) throws InterruptedException {
         PackRow known = log.readCommitted(tables -> tables.packs().pack(name.pack()));
         PackRow pack = known == null ? fromLabels(name) : known;
-        InodeRow file = log.readCommitted(tables -> tables.inode(row.inode()));
+        InodeRow file = log.readCommitted(tables -> Chunks.fileOf(tables, row));
         if (pack == null
                 || lost.contains(pack.id())
                 || !FragmentLabel.nameOf(pack).equals(name)

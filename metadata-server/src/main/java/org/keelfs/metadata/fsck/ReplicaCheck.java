@@ -14,6 +14,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Chunks;
 import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.VolumeRow;
@@ -161,7 +162,7 @@ final class ReplicaCheck {
     private boolean isWritten(ChunkRow row) {
         return log.readCommitted(
                 tables -> {
-                    InodeRow file = tables.inode(row.inode());
+                    InodeRow file = Chunks.fileOf(tables, row);
                     VolumeRow volume = file == null ? null : tables.volume(file.volume());
                     if (file == null
                             || volume == null

@@ -215,15 +215,17 @@ final class ReplicaSearch {
     private boolean mayBeEmpty(ChunkRow row, List<Replica> members) {
         return row.origin() != null
                 || ReplicaChoice.isEmptyOverPack(row, members)
-                || parts.log()
-                        .readCommitted(
-                                tables -> {
-                                    InodeRow file = tables.inode(row.inode());
-                                    return file != null
-                                            && row.frozenEpoch() == 0
-                                            && row.index() * Chunks.chunkBytes(tables, file)
-                                                    >= file.attributes().size();
-                                });
+                || parts.log().readCommitted(tables -> isBehindTheSize(tables, row));
+    }
+
+    /** A snapshot may need a chunk that a truncation has taken from its file. */
+    static boolean isBehindTheSize(Tables tables, ChunkRow row) {
+        InodeRow file = tables.inode(row.inode());
+        return file != null
+                && row.frozenEpoch() == 0
+                && row.index() * Chunks.chunkBytes(tables, file) >= file.attributes().size()
+                && (row.id().equals(tables.chunkAt(file.id(), row.index()))
+                        || tables.snapshots().of(file.volume()).isEmpty());
     }
 
     private List<List<Replica>> ask(List<ChunkRow> rows, Function<ChunkRow, List<NodeId>> whom)

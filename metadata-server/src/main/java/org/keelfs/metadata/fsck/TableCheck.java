@@ -44,6 +44,9 @@ final class TableCheck {
     private final Tally references = new Tally();
     private final Tally copies = new Tally();
 
+    /** Whether the count has seen all references of snapshots. */
+    private boolean hasSoundLayers;
+
     /** Hears of the progress. */
     interface Steps {
         /** Another part of the work begins. */
@@ -72,8 +75,8 @@ final class TableCheck {
                     }
                 });
         countRemovedPositions();
-        tables.snapshots().all().forEach(this::countSavedPositions);
-        var packs = new PackTableCheck(tables.packs(), steps, out);
+        checkSnapshots();
+        var packs = new PackTableCheck(tables.packs(), steps, this::reportReferences);
         forEachChunk(
                 row -> {
                     if (row.pack() != 0) {
@@ -255,6 +258,34 @@ final class TableCheck {
         } while (rows.size() == PAGE);
     }
 
+    private void checkSnapshots() {
+        List<SnapshotRow> all = tables.snapshots().all();
+        all.forEach(this::countSavedPositions);
+        checkCounter(Counter.SNAPSHOTS, all.size());
+        List<String> contradictions = tables.snapshots().check(() -> steps.onRows(0));
+        contradictions.forEach(detail -> report(Kind.LAYERS, null, detail, null));
+        hasSoundLayers = contradictions.isEmpty();
+    }
+
+    /** A count that lacks a snapshot's reference would let the chunk be overwritten or deleted. */
+    private void reportReferences(Finding finding) {
+        boolean lowers =
+                switch (finding.repair()) {
+                    case RowRepair.References r -> r.count() < r.found();
+                    case RowRepair.PackedReferences r -> r.count() < r.found();
+                    case null, default -> false;
+                };
+        out.accept(
+                lowers && !hasSoundLayers
+                        ? new Finding(
+                                finding.kind(),
+                                finding.inode(),
+                                finding.chunk(),
+                                finding.detail(),
+                                null)
+                        : finding);
+    }
+
     private void countSavedPositions(SnapshotRow snapshot) {
         tables.snapshots()
                 .forEachSavedChunk(
@@ -302,7 +333,7 @@ final class TableCheck {
     private void checkReferences(ChunkRow row) {
         int found = references.of(row.id().value());
         if (found != row.references() && !EarlyChunks.contains(tables, row)) {
-            out.accept(
+            reportReferences(
                     Finding.ofReferences(
                             row.inode(),
                             row.id(),

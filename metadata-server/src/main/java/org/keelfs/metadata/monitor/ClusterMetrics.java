@@ -63,6 +63,11 @@ public record ClusterMetrics(Monitor monitor) {
                                 () -> packs().storedBytes(),
                                 "saved",
                                 () -> packs().savedBytes())));
+        meters.gauge(
+                Metric.CLUSTER_SNAPSHOTS, () -> monitor.status().getSnapshots().getSnapshots());
+        meters.gauge(
+                Metric.CLUSTER_FAILING_SCHEDULES,
+                () -> monitor.status().getSnapshots().getFailing());
         meters.gauge(Metric.METADATA_LEADER, () -> 1);
         meters.gauges(
                 Metric.MEMBER_UP, () -> members(each -> ClusterHealth.isSilent(each) ? 0 : 1));

@@ -121,6 +121,7 @@ public final class Dashboard {
                 case "/audit" -> new AuditPage(calls, json).answer(call);
                 case "/events" -> events(call);
                 case "/usage" -> usage(call);
+                case "/snapshots" -> new SnapshotsPage(calls, json).answer(call);
                 case "/action" -> action(call);
                 case "/people" -> new PeoplePage(calls).list(call);
                 case "/people-action" ->

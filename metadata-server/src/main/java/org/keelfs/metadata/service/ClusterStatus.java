@@ -18,6 +18,7 @@ import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.session.MountActivity;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.snapshot.SnapshotSummaries;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Counter;
@@ -33,6 +34,7 @@ import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.PackCounts;
 import org.keelfs.wire.proto.MetadataProto.ShortChunks;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotCounts;
 
 /**
  * Puts the state of the cluster into one message: for administrators, the dashboard and the alerts.
@@ -120,6 +122,8 @@ public final class ClusterStatus {
                 .map(node -> node(node, now, leaving))
                 .forEach(reply::addNodes);
         reply.setPacks(packs());
+        reply.setSnapshots(
+                log.<SnapshotCounts>read(tables -> SnapshotSummaries.counts(tables, withMounts)));
         addCutOffMounts(reply, withMounts);
         addSpace(reply, withMounts, now);
         if (!withMounts) {

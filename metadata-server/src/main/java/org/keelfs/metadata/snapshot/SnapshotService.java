@@ -10,12 +10,14 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
+import org.keelfs.base.Plural;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.people.Accounts;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.ScheduleRow;
 import org.keelfs.namespace.SnapshotRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
@@ -25,6 +27,7 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
@@ -34,7 +37,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Answers the calls that create, list and delete snapshots. Confined to the service's executor.
+ * Answers the calls that create, list, delete and schedule snapshots. Confined to the service's
+ * executor.
  *
  * @param readers run the scans of layers
  */
@@ -42,6 +46,7 @@ public record SnapshotService(
         ServiceContext context,
         SnapshotMaker maker,
         SnapshotDeletions deletions,
+        SnapshotScheduler scheduler,
         Executor readers) {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotService.class);
 
@@ -103,13 +108,19 @@ public record SnapshotService(
                                 });
     }
 
-    /** The volume of this name. ENOENT also if the caller has no right in it. */
-    static VolumeRow visible(Tables tables, PeerIdentity caller, String name) {
+    /**
+     * The volume of this name. ENOENT also if the caller has no right in it.
+     *
+     * @param caller null: an administrator
+     */
+    static VolumeRow visible(Tables tables, @Nullable PeerIdentity caller, String name) {
         return tables.volumes().stream()
                 .filter(
                         row ->
                                 row.name().equals(name)
-                                        && new Accounts(tables).visible(caller, row) != null)
+                                        && (caller == null
+                                                || new Accounts(tables).visible(caller, row)
+                                                        != null))
                 .findAny()
                 .orElseThrow(
                         () -> new FsException(Errno.ENOENT, "there is no volume '" + name + "'"));
@@ -146,6 +157,14 @@ public record SnapshotService(
                     deletions
                             .delete(volume.id(), request.getDelete().getNumber())
                             .thenApply(_ -> SnapshotReply.getDefaultInstance());
+            case SCHEDULE ->
+                    scheduler
+                            .set(
+                                    volume.id(),
+                                    request.getSchedule().getOff()
+                                            ? null
+                                            : request.getSchedule().getKeep())
+                            .thenApply(SnapshotService::scheduleReply);
             case ACTION_NOT_SET -> throw new FsException(Errno.EINVAL, "the request has no action");
         };
     }
@@ -162,6 +181,16 @@ public record SnapshotService(
                 .build();
     }
 
+    private static SnapshotReply scheduleReply(int expired) {
+        return SnapshotReply.newBuilder()
+                .setMessage(
+                        expired == 0
+                                ? ""
+                                : "after its next snapshot, this schedule deletes at least "
+                                        + Plural.of(expired, "older one"))
+                .build();
+    }
+
     private static SnapshotValue.Builder encode(SnapshotRow row) {
         return SnapshotValue.newBuilder()
                 .setNumber(row.number())
@@ -175,10 +204,30 @@ public record SnapshotService(
     private CompletableFuture<ListSnapshotsReply> list(
             RpcRequest rpc, ListSnapshotsRequest request) {
         MetadataLog log = context.log();
-        PeerIdentity caller = rpc.peer().identity();
+        // The dashboard asks as an administrator without a certificate.
+        PeerIdentity caller = rpc.role() == Role.ADMIN ? null : rpc.peer().identity();
+        if (request.getSummaries()) {
+            FsException.require(
+                    caller == null, Errno.EPERM, "only an administrator sees all volumes");
+            return log.syncRead()
+                    .thenApplyAsync(
+                            _ ->
+                                    ListSnapshotsReply.newBuilder()
+                                            .addAllSummaries(
+                                                    log.readCommitted(SnapshotSummaries::all))
+                                            .build(),
+                            readers);
+        }
         VolumeRow volume = log.read(tables -> visible(tables, caller, request.getVolume()));
-        boolean manages = log.read(tables -> new Accounts(tables).mayManage(caller, volume));
+        boolean manages =
+                caller == null
+                        || log.read(tables -> new Accounts(tables).mayManage(caller, volume));
         var reply = ListSnapshotsReply.newBuilder().setMayManage(manages);
+        if (manages
+                && log.read(tables -> tables.snapshots().schedule(volume.id()))
+                        instanceof ScheduleRow schedule) {
+            reply.setSchedule(SnapshotSummaries.encode(volume, schedule));
+        }
         List<SnapshotRow> rows = log.read(tables -> tables.snapshots().of(volume.id()));
         return log.syncRead()
                 .thenApplyAsync(

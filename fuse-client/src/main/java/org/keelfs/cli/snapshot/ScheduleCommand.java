@@ -1,0 +1,104 @@
+package org.keelfs.cli.snapshot;
+
+import java.nio.charset.StandardCharsets;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.ScheduleValue;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** The command {@code keelfs snapshot schedule}. */
+@Command(
+        name = "schedule",
+        description = {
+            "Shows or sets the schedule by which the metadata server makes and deletes snapshots.",
+            "It deletes only snapshots that it has made, and only after a new one."
+        })
+final class ScheduleCommand implements Callable<Integer> {
+    /** The limit of the request. */
+    private static final int KEEP_BYTES_MAX = 255;
+
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Option(
+            names = "--keep",
+            paramLabel = "PERIOD:COUNT,...",
+            description =
+                    "15m:8,1d:30 keeps one snapshot of each of the last 8 quarters of an hour, and of the last 30 days.")
+    @Nullable String keep;
+
+    @Option(names = "--off", description = "End the schedule. Its snapshots stay.")
+    boolean off;
+
+    @Option(names = "--json", description = "Print a JSON object.")
+    boolean json;
+
+    /**
+     * @param keep null: the volume has no schedule
+     * @param failure of the last attempt, or null
+     */
+    private record ShownSchedule(String volume, @Nullable String keep, @Nullable String failure) {}
+
+    @Override
+    public Integer call() throws Exception {
+        if (keep != null && off) {
+            throw new CliException(ExitCode.USAGE, "give --keep or --off, not both");
+        }
+        if (keep != null && keep.getBytes(StandardCharsets.UTF_8).length > KEEP_BYTES_MAX) {
+            throw new CliException(ExitCode.USAGE, "this schedule is too long");
+        }
+        try (var to = SnapshotCommand.connect(options)) {
+            if (keep != null || off) {
+                var schedule =
+                        SnapshotRequest.Schedule.newBuilder()
+                                .setKeep(Objects.requireNonNullElse(keep, ""))
+                                .setOff(off);
+                SnapshotCommand.warn(
+                        to.server()
+                                .changeSnapshots(
+                                        SnapshotRequest.newBuilder()
+                                                .setVolume(to.volume())
+                                                .setSchedule(schedule)));
+            }
+            return show(to.volume(), to.server().snapshots(to.volume(), false));
+        }
+    }
+
+    private int show(String volume, ListSnapshotsReply list) {
+        if (!list.getMayManage()) {
+            throw new CliException(
+                    ExitCode.REFUSED, "this needs the role root, or the owner of a private volume");
+        }
+        ScheduleValue schedule = list.getSchedule();
+        boolean fails = !schedule.getFailure().isEmpty();
+        if (json) {
+            JsonOutput.print(
+                    new ShownSchedule(
+                            volume,
+                            list.hasSchedule() ? schedule.getKeep() : null,
+                            fails ? schedule.getFailure() : null));
+        } else {
+            System.out.println(
+                    Printable.of(
+                            "the volume "
+                                    + volume
+                                    + (list.hasSchedule()
+                                            ? " keeps " + schedule.getKeep()
+                                            : " has no schedule")
+                                    + (fails
+                                            ? "; the last attempt has failed: "
+                                                    + schedule.getFailure()
+                                            : "")));
+        }
+        return fails && keep == null ? ExitCode.UNHEALTHY : ExitCode.OK;
+    }
+}

@@ -1,0 +1,124 @@
+package org.keelfs.metadata.snapshot;
+
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.namespace.SnapshotRow;
+
+/**
+ * Decides when a snapshot is due, and which ones stay. Pure.
+ *
+ * <p>Each rule divides the time since 1970 into periods. It keeps the first snapshot of each of the
+ * last periods that have one. No rule knows an age. So an outage deletes nothing, and a jump of the
+ * clock counts as one period.
+ */
+record SnapshotSchedule(List<KeepRule> rules) {
+    private static final int RULES_MAX = 8;
+
+    /** The newest snapshot always stays, and its successor comes before any deletion. */
+    private static final int SPARE = 2;
+
+    private static final Pattern RULE =
+            Pattern.compile("([1-9][0-9]{0,3})([smhd]):([1-9][0-9]{0,5})");
+
+    /** Keeps one snapshot of each of this many periods. */
+    record KeepRule(long periodMs, int count) {
+        long periodOf(long timeMs) {
+            return Math.floorDiv(timeMs, periodMs);
+        }
+    }
+
+    /** Reads a text such as "15m:8,1h:24". Throws EINVAL. */
+    static SnapshotSchedule parse(String keep) {
+        List<KeepRule> rules = new ArrayList<>();
+        for (String each : keep.split(",", -1)) {
+            Matcher rule = RULE.matcher(each);
+            FsException.require(
+                    rule.matches(),
+                    Errno.EINVAL,
+                    "'" + each + "' is not PERIOD:COUNT, such as 15m:8, 1h:24 or 7d:4");
+            TimeUnit unit =
+                    switch (rule.group(2)) {
+                        case "s" -> TimeUnit.SECONDS;
+                        case "m" -> TimeUnit.MINUTES;
+                        case "h" -> TimeUnit.HOURS;
+                        default -> TimeUnit.DAYS;
+                    };
+            rules.add(
+                    new KeepRule(
+                            unit.toMillis(Long.parseLong(rule.group(1))),
+                            Integer.parseInt(rule.group(3))));
+        }
+        FsException.require(
+                rules.size() <= RULES_MAX
+                        && rules.stream().map(KeepRule::periodMs).distinct().count()
+                                == rules.size(),
+                Errno.EINVAL,
+                "a schedule has up to " + RULES_MAX + " periods, and each of them once");
+        return new SnapshotSchedule(List.copyOf(rules));
+    }
+
+    /** Throws unless the schedule fits beside the snapshots that commands have made. */
+    void requireRoom(List<SnapshotRow> snapshots) {
+        long room =
+                Math.max(
+                        0,
+                        SnapshotRow.COUNT_MAX
+                                - SPARE
+                                - snapshots.stream()
+                                        .filter(row -> !row.deleting() && !row.scheduled())
+                                        .count());
+        int kept = rules.stream().mapToInt(KeepRule::count).sum();
+        FsException.require(
+                kept <= room,
+                Errno.EINVAL,
+                "this schedule keeps %d snapshots, and the volume has room for %d"
+                        .formatted(kept, room));
+    }
+
+    /**
+     * A clock that goes back also begins another period, so a wrong time in the future stops
+     * nothing.
+     *
+     * @param last the newest snapshot of the schedule, or null
+     */
+    boolean isDue(@Nullable SnapshotRow last, long nowMs) {
+        return last == null
+                || rules.stream()
+                        .anyMatch(rule -> rule.periodOf(last.createdMs()) != rule.periodOf(nowMs));
+    }
+
+    /** The snapshots that a schedule has made and not deleted, in the same order. */
+    static List<SnapshotRow> own(List<SnapshotRow> snapshots) {
+        return snapshots.stream().filter(row -> row.scheduled() && !row.deleting()).toList();
+    }
+
+    /**
+     * The snapshots to delete.
+     *
+     * @param snapshots of the volume, the oldest first
+     */
+    List<SnapshotRow> expired(List<SnapshotRow> snapshots) {
+        List<SnapshotRow> own = own(snapshots);
+        Set<Integer> kept = new HashSet<>();
+        for (KeepRule rule : rules) {
+            var firsts = new LinkedHashMap<Long, Integer>();
+            own.forEach(row -> firsts.putIfAbsent(rule.periodOf(row.createdMs()), row.number()));
+            firsts.sequencedValues().reversed().stream().limit(rule.count()).forEach(kept::add);
+        }
+        return own.stream()
+                .filter(
+                        row ->
+                                !kept.contains(row.number())
+                                        && row.number() != own.getLast().number())
+                .toList();
+    }
+}
