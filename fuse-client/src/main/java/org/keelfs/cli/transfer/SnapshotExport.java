@@ -25,7 +25,7 @@ import org.keelfs.model.Name;
  * by one thread.
  */
 public final class SnapshotExport {
-    private static final Name SNAPSHOTS = Name.of(".snapshots");
+    
 
     private final VolumeTree volume;
     private final String name;
@@ -63,7 +63,7 @@ public final class SnapshotExport {
         Attributes root =
                 snapshot.isEmpty() || snapshot.contains("/") || snapshot.matches("[.]{1,2}")
                         ? null
-                        : volume.find(EntryPath.TOP.child(SNAPSHOTS).child(Name.of(snapshot)));
+                        : volume.find(EntryPath.TOP.child(Name.SNAPSHOTS).child(Name.of(snapshot)));
         if (root == null) {
             throw new CliException(ExitCode.NOT_FOUND, "no snapshot '" + snapshot + "'");
         }
