@@ -12,6 +12,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.transfer.ExportHeader.OldName;
+import org.keelfs.client.changes.InodeChange;
 import org.keelfs.model.FileType;
 
 /**
@@ -20,12 +21,21 @@ import org.keelfs.model.FileType;
  */
 final class ChangePlan {
     /** An inode that differs. The contents of a renamed directory are no changes of their own. */
-    record InodeChange(
+    record ChangedPaths(
             FileType type,
             List<EntryPath> before,
             List<EntryPath> after,
             boolean hasNewAttributes,
-            boolean hasNewContents) {}
+            boolean hasNewContents) {
+        static ChangedPaths of(InodeChange change) {
+            return new ChangedPaths(
+                    change.type(),
+                    change.before().stream().map(EntryPath::of).toList(),
+                    change.after().stream().map(EntryPath::of).toList(),
+                    change.attributes(),
+                    change.contents());
+        }
+    }
 
     /** The new path of each changed directory by its old path; null if it is removed. */
     private final Map<EntryPath, @Nullable EntryPath> directories = new HashMap<>();
@@ -33,8 +43,8 @@ final class ChangePlan {
     private final SortedMap<EntryPath, @Nullable EntryPath> entries = new TreeMap<>();
     private final List<OldName> oldNames = new ArrayList<>();
 
-    ChangePlan(List<InodeChange> changes) {
-        for (InodeChange change : changes) {
+    ChangePlan(List<ChangedPaths> changes) {
+        for (ChangedPaths change : changes) {
             if (change.type() == FileType.DIRECTORY && !change.before().isEmpty()) {
                 directories.put(
                         change.before().getFirst(),
@@ -43,7 +53,7 @@ final class ChangePlan {
         }
         var filesThatGo = new ArrayList<EntryPath>();
         var sockets = new ArrayList<EntryPath>();
-        for (InodeChange change : changes) {
+        for (ChangedPaths change : changes) {
             switch (change.type()) {
                 case DIRECTORY -> planDirectory(change);
                 case SOCKET -> sockets.addAll(change.after());
@@ -86,7 +96,7 @@ final class ChangePlan {
         }
     }
 
-    private void planDirectory(InodeChange change) {
+    private void planDirectory(ChangedPaths change) {
         EntryPath after = change.after().isEmpty() ? null : change.after().getFirst();
         for (EntryPath before : change.before()) {
             if (!before.isTop() && (after == null || !after.equals(placeOf(before)))) {
@@ -99,7 +109,7 @@ final class ChangePlan {
     }
 
     /** Returns the old names that the file does not keep. */
-    private List<EntryPath> planFile(InodeChange change) {
+    private List<EntryPath> planFile(ChangedPaths change) {
         List<EntryPath> after = change.after().stream().sorted().toList();
         if (after.isEmpty()) {
             return change.before();

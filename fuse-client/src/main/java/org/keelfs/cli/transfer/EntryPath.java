@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.StringJoiner;
+import java.util.stream.Collectors;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Name;
@@ -33,6 +34,11 @@ record EntryPath(String raw) implements Comparable<EntryPath> {
             }
         }
         return new EntryPath(path.toString());
+    }
+
+    static EntryPath of(List<Name> names) {
+        return new EntryPath(
+                names.stream().map(name -> raw(name.bytes())).collect(Collectors.joining("/")));
     }
 
     static String raw(byte[] bytes) {

@@ -3,12 +3,14 @@ package org.keelfs.cli.transfer;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.TerminalLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs export}. */
@@ -20,6 +22,13 @@ public final class ExportCommand implements Callable<Integer> {
 
     @Parameters(paramLabel = "NAME", description = "Name of the snapshot.")
     String name = "";
+
+    @Option(
+            names = "--since",
+            paramLabel = "OLDER",
+            description =
+                    "Write only the changes since this snapshot; needs the role root, or the owner of a private volume.")
+    @Nullable String since;
 
     @Override
     public Integer call() throws IOException {
@@ -36,7 +45,11 @@ public final class ExportCommand implements Callable<Integer> {
                             session.call(),
                             name,
                             line -> System.err.println("keelfs export: " + line));
-            export.writeTo(out);
+            if (since == null) {
+                export.writeTo(out);
+            } else {
+                export.writeChangesTo(out, since, session.snapshots());
+            }
         }
         return ExitCode.OK;
     }

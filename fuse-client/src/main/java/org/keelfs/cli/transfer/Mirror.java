@@ -202,8 +202,11 @@ final class Mirror {
 
     private void bringIn(InodeId stage, Name staged, EntryPath to) {
         if (tree.find(stage, staged) != null) {
-            InodeId parent = tree.makeDirectories(to.parent());
-            boolean _ = tree.openUp(tree.attributes(parent));
+            InodeId parent = tree.top();
+            for (EntryPath step : to.parent().steps()) {
+                parent = tree.makeDirectories(step);
+                boolean _ = tree.openUp(tree.attributes(parent));
+            }
             tree.files().rename(tree.call(), stage, staged, parent, to.name(), 0);
         }
     }

@@ -3,6 +3,7 @@ package org.keelfs.cli.transfer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
@@ -16,6 +17,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.transfer.VolumeTree.PageName;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -25,7 +27,6 @@ import org.keelfs.model.Name;
  * by one thread.
  */
 public final class SnapshotExport {
-    
 
     private final VolumeTree volume;
     private final String name;
@@ -86,6 +87,43 @@ public final class SnapshotExport {
     /** Writes the whole snapshot. */
     public void writeTo(OutputStream out) throws IOException {
         write(out, ExportHeader.lines(idOf(name), null, List.of()), this::walk);
+    }
+
+    /** Writes what has changed since an older snapshot. */
+    public void writeChangesTo(OutputStream out, String since, VolumeSnapshots snapshots)
+            throws IOException {
+        String older = idOf(since);
+        int from = rootOf(since).inode().snapshot();
+        if (from >= tree.top().snapshot()) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "the snapshot '%s' is not older than '%s'".formatted(since, name));
+        }
+        var changes = new ArrayList<ChangePlan.ChangedPaths>();
+        snapshots.diff(
+                from,
+                tree.top().snapshot(),
+                change -> changes.add(ChangePlan.ChangedPaths.of(change)));
+        var plan = new ChangePlan(changes);
+        write(
+                out,
+                ExportHeader.lines(idOf(name), older, plan.oldNames()),
+                writer -> {
+                    for (var entry : plan.entries().entrySet()) {
+                        if (findOrReport(entry.getKey()) instanceof Attributes file) {
+                            writer.add(entry.getKey(), file, entry.getValue());
+                        }
+                    }
+                });
+    }
+
+    private @Nullable Attributes findOrReport(EntryPath path) {
+        try {
+            return tree.get(path);
+        } catch (FsException e) {
+            report.onFailure(path, e);
+            return null;
+        }
     }
 
     private void write(OutputStream out, List<String> header, Entries entries) throws IOException {

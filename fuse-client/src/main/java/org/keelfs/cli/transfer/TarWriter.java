@@ -29,6 +29,7 @@ final class TarWriter {
     /** A global header ends with the comment that passes this size. */
     private static final int COMMENTS_BYTES = 256 << 10;
 
+    private final OutputStream buffered;
     private final TarArchiveOutputStream tar;
 
     /** Writes the bytes of an entry. */
@@ -37,11 +38,10 @@ final class TarWriter {
     }
 
     TarWriter(OutputStream out) {
+        buffered = new BufferedOutputStream(out, BUFFER_BYTES);
         tar =
                 new TarArchiveOutputStream(
-                        new BufferedOutputStream(out, BUFFER_BYTES),
-                        TarConstants.DEFAULT_BLKSIZE,
-                        StandardCharsets.ISO_8859_1.name());
+                        buffered, TarConstants.DEFAULT_BLKSIZE, StandardCharsets.ISO_8859_1.name());
         tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_STAR);
     }
 
@@ -192,6 +192,6 @@ final class TarWriter {
 
     void finish() throws IOException {
         tar.finish();
-        tar.flush();
+        buffered.flush();
     }
 }

@@ -19,7 +19,6 @@ import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.Name;
 import org.keelfs.model.VolumeRole;
 
 /**
@@ -39,11 +38,7 @@ public final class TreeImport {
     public TreeImport(
             FileSystem files, Call call, String to, Runnable sync, Consumer<String> messages) {
         this.volume = new VolumeTree(files, call, InodeId.ROOT);
-        EntryPath path = EntryPath.TOP;
-        for (Name name : VolumeFiles.components(to)) {
-            path = path.child(name);
-        }
-        this.to = path;
+        this.to = EntryPath.of(VolumeFiles.components(to));
         this.sync = sync;
         this.report = new TransferReport(messages);
     }
@@ -83,6 +78,9 @@ public final class TreeImport {
             if (since != null && mirror.isAt(snapshot)) {
                 report.warn("the directory has these changes already");
                 in.transferTo(OutputStream.nullOutputStream());
+                // The first entry is the top directory. The last run may have ended before it set
+                // its mode back.
+                copy(first, () -> null, tree, SourceKind.EXPORT);
                 return;
             }
             boolean isCopy = since != null || mirror.beginWhole(snapshot);

@@ -1,91 +1,128 @@
 package org.keelfs.it.transfer;
 
-import org.junit.jupiter.api.AfterAll;
-import java.util.Arrays;
-import org.junit.jupiter.api.BeforeAll;
-import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.it.cluster.Cluster;
-import org.keelfs.it.cluster.ClusterDirectory;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.io.IOException;
-import org.keelfs.model.InodeId;
-import java.util.stream.IntStream;
-import java.util.List;
-import java.util.Map;
-import org.keelfs.model.Name;
-import java.nio.file.Path;
-import org.keelfs.base.Plural;
-import java.util.Set;
-import org.keelfs.it.cluster.StoreDamage;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.TestInstance;
-import java.util.concurrent.TimeUnit;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarConstants;
-import org.keelfs.client.api.FileSystem;
-import org.keelfs.client.api.Call;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
-import java.util.Random;
-/** Export, import and batch. Only the first test uses the volume main, because it exports all of it. */
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.ForwardingFileSystem;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+
+/**
+ * Export, import and batch. Only the first test uses the volume main, because it exports all of it.
+ */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class TransferTest {
-  private static final Duration SHELL = Duration.ofSeconds(240);
+    private static final Duration SHELL = Duration.ofSeconds(240);
 
-  private static final String FUNCTIONS = """
+    static final String FUNCTIONS =
+            """
       trap 'echo "failed in line $LINENO: $BASH_COMMAND" >&2' ERR
       k() { "$CHECKOUT/scripts/keelfs" "$@" --dir "$RUN"; }
       equal() { local differences=$(rsync -aHAXSnci --delete --modify-window=-1 $1/ $2/ 2>&1); [ -z "$differences" ] || { echo "$2: $differences" >&2; false; }; }
       is_sparse() { sync $1; [ $(stat -c %b $1) -lt 200 ]; }
       """;
 
-  @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
-  static Path directory;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
 
-  private Cluster cluster;
-  private TransferHost source;
-  private TransferHost target;
+    private Cluster cluster;
+    private TransferHost source;
+    private TransferHost target;
 
-  @BeforeAll void start() {
-    cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"));
-    cluster.environment().putAll(Map.of("LOCAL", directory.toString(), "RUN", cluster.directory().toString(), "CHECKOUT", Path.of(System.getProperty("keelfs.root")).toAbsolutePath().toString()));
-    run("k volume create source --replicas 1 & k volume create target --replicas 1; wait $!");
-    source = new TransferHost(cluster, "source");
-    target = new TransferHost(cluster, "target");
-  }
+    @BeforeAll
+    void start() {
+        cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("run"));
+        cluster.environment().putAll(environment(cluster, directory));
+        run("k volume create source --replicas 1 & k volume create target --replicas 1; wait $!");
+        source = new TransferHost(cluster, "source");
+        target = new TransferHost(cluster, "target");
+    }
 
-  @AfterAll void stop() {
-    try (Cluster _ = cluster; TransferHost _ = source) { if (target != null) { target.close(); } }
-  }
+    static Map<String, String> environment(Cluster cluster, Path local) {
+        return Map.of(
+                "LOCAL",
+                local.toString(),
+                "RUN",
+                cluster.directory().toString(),
+                "CHECKOUT",
+                Path.of(System.getProperty("keelfs.root")).toAbsolutePath().toString(),
+                "XDG_CONFIG_HOME",
+                local.resolve("login").toString());
+    }
 
-  private String run(String script) { return cluster.shell(FUNCTIONS + script, SHELL).orThrow(); }
+    @AfterAll
+    void stop() {
+        try (Cluster _ = cluster;
+                TransferHost _ = source) {
+            if (target != null) {
+                target.close();
+            }
+        }
+    }
 
-  @Test void anOddTreeStaysEqualThroughImportExportAndGnuTar() throws IOException {
-    run("""
+    private String run(String script) {
+        return cluster.shell(FUNCTIONS + script, SHELL).orThrow();
+    }
+
+    @Test
+    void anOddTreeStaysEqualThroughImportExportAndGnuTar() throws IOException {
+        run(
+                """
         bash -eu "$CHECKOUT/it/src/test/resources/org/keelfs/it/transfer/odd-tree.sh" odd
         k import odd --to first; equal odd first; is_sparse first/holes
         tar -C odd -cSf "$LOCAL/gnu.tar" .
         tar -C odd -cSf "$LOCAL/pax.tar" --posix --acls --xattrs --xattrs-include='*' --xattrs-exclude='system.*' .
         """);
-    try (var host = new TransferHost(cluster, "main")) {
-      var _ = host.stack.snapshots().create("odd");
-      host.importStream(Files.readAllBytes(directory.resolve("gnu.tar")), "gnu");
-      host.importStream(Files.readAllBytes(directory.resolve("pax.tar")), "pax");
-      InodeId kept = host.find("first/large").inode();
-      run("truncate -s 5 first/one; touch -r odd/one first/one; chmod 0 first/large; rm first/fifo");
-      host.importer(host.files, TransferHost.ROOT, "first").fromDirectory(cluster.mount().resolve("odd"));
-      assertEquals(kept, host.find("first/large").inode());
-    }
-    run("""
+        try (var host = new TransferHost(cluster, "main")) {
+            var _ = host.stack.snapshots().create("odd");
+            host.importStream(Files.readAllBytes(directory.resolve("gnu.tar")), "gnu");
+            host.importStream(Files.readAllBytes(directory.resolve("pax.tar")), "pax");
+            InodeId kept = host.find("first/large").inode();
+            run(
+                    "truncate -s 5 first/one; touch -r odd/one first/one; chmod 0 first/large; rm first/fifo");
+            host.importer(host.files, TransferHost.ROOT, "first")
+                    .fromDirectory(cluster.mount().resolve("odd"));
+            assertEquals(kept, host.find("first/large").inode());
+        }
+        run(
+                """
         equal odd first; equal odd pax; is_sparse pax/holes
         [ -z "$(rsync -rlHDSncpogi odd/ gnu/)" ]; is_sparse gnu/holes
         k export odd | tee "$LOCAL/odd.tar" | k import --to again
@@ -95,68 +132,112 @@ final class TransferTest {
         tar -C extracted -xpf "$LOCAL/odd.tar" --numeric-owner --acls --xattrs --xattrs-include='*' --warning=no-timestamp 2>"$LOCAL/said"
         diff /dev/null "$LOCAL/said" >&2; equal odd extracted/first
         """);
-  }
-
-  /** @param entries each a type of tar, a path, and the target of a link or the text of a file */
-  private static byte[] tar(String... entries) throws IOException {
-    var bytes = new ByteArrayOutputStream();
-    try (var tar = new TarArchiveOutputStream(bytes)) {
-      for (String entry : entries) {
-        String[] words = entry.split(" ", -1);
-        var header = new TarArchiveEntry(words[1], (byte) entry.charAt(0), true);
-        byte[] text = header.getLinkFlag() == TarConstants.LF_NORMAL ? Name.of(words[2]).bytes() : new byte[0];
-        header.setLinkName(text.length == 0 ? words[2] : "");
-        header.setSize(text.length);
-        tar.putArchiveEntry(header);
-        tar.write(text);
-        tar.closeArchiveEntry();
-      }
     }
-    return bytes.toByteArray();
-  }
 
-  @Test void noEntryLeavesItsDirectory() throws IOException {
-    target.importStream(tar("0 secret text"), "walls/outside");
-    String outside = target.describe("walls/outside", true);
-    byte[] attack = tar("0 ../outside/secret x", "0 /absolute x", "2 link ../outside", "0 link/secret x", "5 link/new/ -", "1 a ../outside/secret", "1 b /walls/outside/secret", "1 c link/secret",
-        "2 replaced ../outside/secret", "0 replaced x", "0 file x", "0 file/below x", "0 . x", "0 last x");
-    var failure = assertThrows(CliException.class, () -> target.importStream(attack, "walls/inside"));
-    assertEquals("9 entries are missing or incomplete", failure.getMessage());
-    assertEquals(List.of("../outside/secret: the path has '..'", "/absolute: the path is absolute", "link/secret: the path passes through the symbolic link link", "link/new: the path passes through the symbolic link link",
-        "a: hard link to ../outside/secret: the path has '..'", "b: hard link to /walls/outside/secret: the path is absolute", "c: hard link to link/secret: the path passes through the symbolic link link",
-        "file/below: file is no directory", ".: the top of the tree must be a directory"), target.messages);
-    assertEquals(List.of("", "/file", "/last", "/link", "/replaced"), List.copyOf(target.walk("walls/inside").keySet()));
-    assertEquals(outside, target.describe("walls/outside", true));
-  }
-
-  @Test void aTruncatedStreamIsAnErrorAndKeepsTheOldFile() throws IOException {
-    target.importStream(tar("0 file old"), "cut");
-    byte[] stream = tar("0 file " + "x".repeat(300 << 10));
-    for (int length : List.of(0, 100, 512, 200_000, stream.length - 1024, stream.length - 512)) {
-      var failure = assertThrows(IOException.class, () -> target.importStream(Arrays.copyOf(stream, length), "cut"));
-      assertEquals("the tar stream is truncated after " + Plural.of(length, "byte"), failure.getMessage());
-      assertEquals(List.of("", "/file"), List.copyOf(target.walk("cut").keySet()));
-      assertEquals(length > 300 << 10 ? 300 << 10 : 3, target.find("cut/file").size());
+    /**
+     * @param entries each a type of tar, a path, and the target of a link or the text of a file
+     */
+    private static byte[] tar(String... entries) throws IOException {
+        var bytes = new ByteArrayOutputStream();
+        try (var tar = new TarArchiveOutputStream(bytes)) {
+            for (String entry : entries) {
+                String[] words = entry.split(" ", -1);
+                var header = new TarArchiveEntry(words[1], (byte) entry.charAt(0), true);
+                byte[] text =
+                        header.getLinkFlag() == TarConstants.LF_NORMAL
+                                ? Name.of(words[2]).bytes()
+                                : new byte[0];
+                header.setLinkName(text.length == 0 ? words[2] : "");
+                header.setSize(text.length);
+                tar.putArchiveEntry(header);
+                tar.write(text);
+                tar.closeArchiveEntry();
+            }
+        }
+        return bytes.toByteArray();
     }
-    byte[] twice = ByteBuffer.allocate(2 * stream.length).put(stream).put(stream).array();
-    assertThrows(IOException.class, () -> target.importStream(twice, "cut"));
-  }
 
-  @Test void aSocketIsSkippedWithAWarning() throws IOException {
-    Path local = Files.createTempDirectory("keelfs-socket-");
-    try (var socket = java.nio.channels.ServerSocketChannel.open(java.net.StandardProtocolFamily.UNIX)) {
-      socket.bind(java.net.UnixDomainSocketAddress.of(local.resolve("s")));
-      target.importer(target.files, TransferHost.ROOT, "sockets").fromDirectory(local);
-    } finally {
-      Files.deleteIfExists(local.resolve("s"));
-      Files.delete(local);
+    @Test
+    void noEntryLeavesItsDirectory() throws IOException {
+        target.importStream(tar("0 secret text"), "walls/outside");
+        String outside = target.describe("walls/outside", true);
+        byte[] attack =
+                tar(
+                        "0 ../outside/secret x",
+                        "0 /absolute x",
+                        "2 link ../outside",
+                        "0 link/secret x",
+                        "5 link/new/ -",
+                        "1 a ../outside/secret",
+                        "1 b /walls/outside/secret",
+                        "1 c link/secret",
+                        "2 replaced ../outside/secret",
+                        "0 replaced x",
+                        "0 file x",
+                        "0 file/below x",
+                        "0 . x",
+                        "0 last x");
+        var failure =
+                assertThrows(CliException.class, () -> target.importStream(attack, "walls/inside"));
+        assertEquals("9 entries are missing or incomplete", failure.getMessage());
+        assertEquals(
+                List.of(
+                        "../outside/secret: the path has '..'",
+                        "/absolute: the path is absolute",
+                        "link/secret: the path passes through the symbolic link link",
+                        "link/new: the path passes through the symbolic link link",
+                        "a: hard link to ../outside/secret: the path has '..'",
+                        "b: hard link to /walls/outside/secret: the path is absolute",
+                        "c: hard link to link/secret: the path passes through the symbolic link link",
+                        "file/below: file is no directory",
+                        ".: the top of the tree must be a directory"),
+                target.messages);
+        assertEquals(
+                List.of("", "/file", "/last", "/link", "/replaced"),
+                List.copyOf(target.walk("walls/inside").keySet()));
+        assertEquals(outside, target.describe("walls/outside", true));
     }
-    assertEquals(List.of("s: a socket is skipped"), target.messages);
-    assertEquals(Set.of(""), target.walk("sockets").keySet());
-  }
 
-  @Test void aBatchAnswersEachLineInFewRoundTrips() {
-    String answers = run("""
+    @Test
+    void aTruncatedStreamIsAnErrorAndKeepsTheOldFile() throws IOException {
+        target.importStream(tar("0 file old"), "cut");
+        byte[] stream = tar("0 file " + "x".repeat(300 << 10));
+        for (int length :
+                List.of(0, 100, 512, 200_000, stream.length - 1024, stream.length - 512)) {
+            var failure =
+                    assertThrows(
+                            IOException.class,
+                            () -> target.importStream(Arrays.copyOf(stream, length), "cut"));
+            assertEquals(
+                    "the tar stream is truncated after " + Plural.of(length, "byte"),
+                    failure.getMessage());
+            assertEquals(List.of("", "/file"), List.copyOf(target.walk("cut").keySet()));
+            assertEquals(length > 300 << 10 ? 300 << 10 : 3, target.find("cut/file").size());
+        }
+        byte[] twice = ByteBuffer.allocate(2 * stream.length).put(stream).put(stream).array();
+        assertThrows(IOException.class, () -> target.importStream(twice, "cut"));
+    }
+
+    @Test
+    void aSocketIsSkippedWithAWarning() throws IOException {
+        Path local = Files.createTempDirectory("keelfs-socket-");
+        try (var socket =
+                java.nio.channels.ServerSocketChannel.open(java.net.StandardProtocolFamily.UNIX)) {
+            socket.bind(java.net.UnixDomainSocketAddress.of(local.resolve("s")));
+            target.importer(target.files, TransferHost.ROOT, "sockets").fromDirectory(local);
+        } finally {
+            Files.deleteIfExists(local.resolve("s"));
+            Files.delete(local);
+        }
+        assertEquals(List.of("s: a socket is skipped"), target.messages);
+        assertEquals(Set.of(""), target.walk("sockets").keySet());
+    }
+
+    @Test
+    void aBatchAnswersEachLineInFewRoundTrips() {
+        String answers =
+                run(
+                        """
         k batch --volume target - <<'END' || echo "exit $?"
         # A comment.
         mkdir batch
@@ -173,19 +254,145 @@ final class TransferTest {
         create batch/../x
         END
         """);
-    assertEquals("2 OK,3 EEXIST,4 OK,5 OK,6 ELOOP,7 OK,8 EEXIST,9 OK,10 ENOENT,11 ENOTEMPTY,12 OK,13 EINVAL,exit 1", String.join(",", answers.lines().toList()));
-    assertEquals(List.of("", "/a b", "/c"), List.copyOf(target.walk("batch").keySet()));
+        assertEquals(
+                "2 OK,3 EEXIST,4 OK,5 OK,6 ELOOP,7 OK,8 EEXIST,9 OK,10 ENOENT,11 ENOTEMPTY,12 OK,13 EINVAL,exit 1",
+                String.join(",", answers.lines().toList()));
+        assertEquals(List.of("", "/a b", "/c"), List.copyOf(target.walk("batch").keySet()));
 
-    InodeId many = target.files.makeDirectory(TransferHost.ROOT, InodeId.ROOT, Name.of("many"), 0755).attributes().inode();
-    IntStream.rangeClosed(1, 2000).forEach(i -> target.files.makeNode(TransferHost.ROOT, many, Name.of("f" + i), 0644, 0));
-    target.close();
-    target = new TransferHost(cluster, "target");
-    double before = serverCalls();
-    assertEquals("2000\n", run("seq 2000 | sed 's|.*|rename many/f& many/g&|' | k batch --volume target - | grep -c ' OK$'"));
-    double calls = serverCalls() - before;
-    assertTrue(calls > 0 && calls < 500, calls + " calls");
-    System.out.println("CALLS " + calls);
-  }
+        InodeId many =
+                target.files
+                        .makeDirectory(TransferHost.ROOT, InodeId.ROOT, Name.of("many"), 0755)
+                        .attributes()
+                        .inode();
+        IntStream.rangeClosed(1, 2000)
+                .forEach(
+                        i ->
+                                target.files.makeNode(
+                                        TransferHost.ROOT, many, Name.of("f" + i), 0644, 0));
+        target.close();
+        target = new TransferHost(cluster, "target");
+        double before = serverCalls();
+        assertEquals(
+                "2000\n",
+                run(
+                        "seq 2000 | sed 's|.*|rename many/f& many/g&|' | k batch --volume target - | grep -c ' OK$'"));
+        double calls = serverCalls() - before;
+        assertTrue(calls > 0 && calls < 500, calls + " calls");
+    }
 
-  private double serverCalls() { return StoreDamage.metric(cluster, "metadata1", "keelfs_rpc_requests_total"); }
+    @Test
+    void aChainOfInterruptedImportsKeepsACopyEqual() throws IOException {
+        long seed = Long.getLong("keelfs.transfer.seed", 1);
+        var random = new Random(seed);
+        var tree = new RandomTree(source, random);
+        var user = new Call(new Caller(1000, 1000, new int[0]), 1, 022, true);
+        var _ = target.files.makeDirectory(TransferHost.ROOT, InodeId.ROOT, Name.of("chain"), 0777);
+        tree.change(60);
+        for (int round = 0; round < Integer.getInteger("keelfs.transfer.rounds", 12); round++) {
+            byte[] stream = source.export("s" + round, round == 0 ? "" : "s" + (round - 1));
+            importWithInterruptions(stream, TransferHost.ROOT, "chain/root", random);
+            importWithInterruptions(stream, user, "chain/user", random);
+            String where = "seed %d, round %d".formatted(seed, round);
+            assertEquals(
+                    source.describe(".snapshots/s" + round, true),
+                    target.describe("chain/root", true),
+                    where);
+            assertEquals(
+                    source.describe(".snapshots/s" + round, false),
+                    target.describe("chain/user", false),
+                    where);
+            tree.change(1 + random.nextInt(25));
+        }
+    }
+
+    /**
+     * Each attempt dies later than the one before: from some call on, all its calls fail. The last
+     * run repeats a finished one.
+     */
+    private void importWithInterruptions(byte[] stream, Call call, String to, Random random)
+            throws IOException {
+        for (int calls = random.nextInt(40); ; calls += 1 + random.nextInt(10 + calls)) {
+            var left = new AtomicInteger(calls);
+            FileSystem dying =
+                    new ForwardingFileSystem(target.files) {
+                        @Override
+                        protected Call admit(Call admitted) {
+                            FsException.require(left.getAndDecrement() > 0, Errno.EINTR, "killed");
+                            return admitted;
+                        }
+                    };
+            try {
+                target.importer(dying, call, to)
+                        .fromStream(new ByteArrayInputStream(stream), false);
+                break;
+            } catch (FsException e) {
+                assertEquals(Errno.EINTR, e.errno(), e.toString());
+            } catch (CliException e) {
+                throw new AssertionError(target.messages.toString(), e);
+            }
+        }
+        target.importer(target.files, call, to).fromStream(new ByteArrayInputStream(stream), false);
+    }
+
+    @Test
+    void aStreamOfChangesIsSmallAndFitsOneStateOnly() throws IOException {
+        run("k volume create small --replicas 1");
+        try (var small = new TransferHost(cluster, "small")) {
+            small.importStream(tar("0 dir/large " + "x".repeat(200_000), "0 gone x"), "/");
+            byte[] whole = small.export("a", "");
+            InodeId large = small.find("dir/large").inode();
+            small.files.rename(
+                    TransferHost.ROOT,
+                    InodeId.ROOT,
+                    Name.of("dir"),
+                    InodeId.ROOT,
+                    Name.of("moved"),
+                    0);
+            var _ = small.files.link(TransferHost.ROOT, large, InodeId.ROOT, Name.of("link"));
+            small.files.setXattr(
+                    TransferHost.ROOT, large, Name.of("user.a"), new byte[1], 0, false);
+            small.files.unlink(TransferHost.ROOT, InodeId.ROOT, Name.of("gone"));
+            var _ = small.stack.snapshots().create("b");
+            run(
+                    "k export b --since a --volume small >$LOCAL/b.tar; tar -tf $LOCAL/b.tar 2>&1 | xargs | grep -qx './ ./link ./moved/ ./moved/large'");
+            byte[] toB = Files.readAllBytes(directory.resolve("b.tar"));
+            assertTrue(toB.length <= 10_240, toB.length + " bytes");
+            byte[] toC = small.export("c", "b");
+
+            assertRefused(toB, "is no copy of a snapshot");
+            target.importStream(whole, "copy");
+            assertRefused(toC, "is a copy of snapshot 'a'");
+            InodeId copy = target.find("copy").inode();
+            target.files.rename(
+                    TransferHost.ROOT, copy, Name.of("gone"), copy, Name.of("aside"), 0);
+            assertRefused(toB, "gone is missing");
+            target.files.rename(
+                    TransferHost.ROOT, copy, Name.of("aside"), copy, Name.of("gone"), 0);
+            assertThrows(
+                    IOException.class,
+                    () -> target.importStream(Arrays.copyOf(toB, 4_000), "copy"));
+            assertRefused(toC, "has an unfinished import of snapshot 'b'");
+            target.importStream(toB, "copy");
+            target.importStream(toC, "copy");
+            assertRefused(toB, "is a copy of snapshot 'c'");
+            assertEquals(small.describe("", true), target.describe("copy", true));
+
+            byte[] toD = small.export("d", "c");
+            target.importStream(tar("0 foreign x"), "copy");
+            assertRefused(toD, "is no copy of a snapshot");
+            target.importer(target.files, TransferHost.ROOT, "copy")
+                    .fromStream(new ByteArrayInputStream(toD), true);
+        }
+    }
+
+    private void assertRefused(byte[] stream, String why) {
+        String message =
+                assertThrows(CliException.class, () -> target.importStream(stream, "copy"))
+                        .getMessage();
+        assertTrue(String.valueOf(message).contains(why), message);
+    }
+
+    private double serverCalls() {
+        return StoreDamage.metric(cluster, "metadata1", "keelfs_rpc_requests_total");
+    }
 }
