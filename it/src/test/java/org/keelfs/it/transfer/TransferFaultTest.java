@@ -49,7 +49,7 @@ final class TransferFaultTest {
         begin stopped; stopped=$!; kill -STOP $stopped || true
         find killed stopped -type f -exec cat {} + >/dev/null
         kill -CONT $stopped || true
-        wait $stopped || { echo again >/tmp/tar-dbg; k import $LOCAL/tree --to stopped; }
+        wait $stopped || k import $LOCAL/tree --to stopped
         k import $LOCAL/tree --to killed
         equal $LOCAL/tree killed; equal $LOCAL/tree stopped
         """);
