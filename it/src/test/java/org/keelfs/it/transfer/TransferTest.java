@@ -382,18 +382,23 @@ final class TransferTest {
             assertRefused(toD, "is no copy of a snapshot");
             target.importer(target.files, TransferHost.ROOT, "copy")
                     .fromStream(new ByteArrayInputStream(toD), true);
-aHugeSparseFileStaysSmall(small); } }
+            aHugeSparseFileStaysSmall(small);
+        }
+    }
 
-/** The size needs more than the octal digits of a header. */
-private void aHugeSparseFileStaysSmall(TransferHost small) throws IOException {
-  run("cd $LOCAL; truncate -s 20G huge; echo end >>huge; tar -cSf huge.tar huge; rm huge");
-  small.importStream(Files.readAllBytes(directory.resolve("huge.tar")), "/");
-  byte[] stream = small.export("e", "d");
-  target.importStream(stream, "copy");
-  assertEquals((20L << 30) + 4, target.find("copy/huge").size());
-  Files.write(directory.resolve("huge.tar"), stream);
-  assertEquals("21474836484 end\n", run("cd $LOCAL; tar -xf huge.tar ./huge; echo $(stat -c %s huge) $(tail -c 4 huge); rm huge"));
-}
+    /** The size needs more than the octal digits of a header. */
+    private void aHugeSparseFileStaysSmall(TransferHost small) throws IOException {
+        run("cd $LOCAL; truncate -s 20G huge; echo end >>huge; tar -cSf huge.tar huge; rm huge");
+        small.importStream(Files.readAllBytes(directory.resolve("huge.tar")), "/");
+        byte[] stream = small.export("e", "d");
+        target.importStream(stream, "copy");
+        assertEquals((20L << 30) + 4, target.find("copy/huge").size());
+        Files.write(directory.resolve("huge.tar"), stream);
+        assertEquals(
+                "21474836484 end\n",
+                run(
+                        "cd $LOCAL; tar -xf huge.tar ./huge; echo $(stat -c %s huge) $(tail -c 4 huge); rm huge"));
+    }
 
     private void assertRefused(byte[] stream, String why) {
         String message =
