@@ -19,7 +19,7 @@ jvm_part() {
     case "$1" in
         storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
         put | get | ls | pack | layout) printf files ;;
-        export | import | batch) printf trees ;;
+        export | import | batch | restore) printf trees ;;
         # The server of a block device is a client that runs for long, as a mount is.
         block) if [ "${2:-}" = serve ]; then printf mount; else printf files; fi ;;
         *) printf cli ;;

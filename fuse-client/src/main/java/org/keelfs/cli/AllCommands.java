@@ -36,9 +36,12 @@ import org.keelfs.cli.people.RoleCommand;
 import org.keelfs.cli.people.UserCommand;
 import org.keelfs.cli.people.WhoAmICommand;
 import org.keelfs.cli.snapshot.SnapshotCommand;
+import org.keelfs.cli.snapshot.WatchCommand;
 import org.keelfs.cli.transfer.BatchCommand;
 import org.keelfs.cli.transfer.ExportCommand;
 import org.keelfs.cli.transfer.ImportCommand;
+import org.keelfs.cli.transfer.RestorePathCommand;
+import org.keelfs.cli.transfer.VersionsCommand;
 import picocli.CommandLine.Command;
 
 /** The command line with all its commands. */
@@ -71,6 +74,9 @@ import picocli.CommandLine.Command;
             DuCommand.class,
             QuotaCommand.class,
             SnapshotCommand.class,
+            VersionsCommand.class,
+            RestorePathCommand.class,
+            WatchCommand.class,
             PackCommand.class,
             LayoutCommand.class,
             BlockCommand.class,

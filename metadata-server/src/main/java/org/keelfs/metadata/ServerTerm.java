@@ -74,6 +74,7 @@ import org.keelfs.metadata.snapshot.SnapshotDeletions;
 import org.keelfs.metadata.snapshot.SnapshotMaker;
 import org.keelfs.metadata.snapshot.SnapshotScheduler;
 import org.keelfs.metadata.snapshot.SnapshotService;
+import org.keelfs.metadata.snapshot.Watches;
 import org.keelfs.metadata.volume.VolumeService;
 import org.keelfs.metrics.Meters;
 import org.keelfs.metrics.Metric;
@@ -288,7 +289,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours, gate);
         var maker = new SnapshotMaker(context, sessions, table, layouts);
-        RpcRoutes routes = longReads(base, context, maker, marks);
+        RpcRoutes routes = longReads(base, context, submits.watches(), maker, marks);
         new MountService(log, gate, sessionService, reads, submits, layouts, locks, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
@@ -307,14 +308,19 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
 
     /** The services that need threads for long reads. */
     private RpcRoutes longReads(
-            Base base, ServiceContext context, SnapshotMaker maker, LogMarks marks) {
+            Base base,
+            ServiceContext context,
+            Watches watches,
+            SnapshotMaker maker,
+            LogMarks marks) {
         ExecutorService readers = ServerMonitoring.threads("keelfs-audit-");
         opened(readers::shutdownNow);
         startTicks(base, audit::tick);
         var routes = new RpcRoutes();
         new AuditService(base.log(), audit, readers).addTo(routes);
         new QuotaLists(base.log(), readers).addTo(routes);
-        new ChangeService(base.log(), readers).addTo(routes);
+        startTicks(base, watches::tick);
+        new ChangeService(base.log(), watches, readers).addTo(routes);
         var deletions = new SnapshotDeletions(context);
         var scheduler =
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);

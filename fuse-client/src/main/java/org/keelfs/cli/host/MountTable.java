@@ -62,6 +62,35 @@ public final class MountTable {
         throw new CliException(ExitCode.NOT_FOUND, path + " is not on a mount of Keelfs");
     }
 
+    /**
+     * A mount of Keelfs.
+     *
+     * @param root the directory of the volume that it shows: "/" unless it is a bind mount
+     */
+    public record VolumeMount(Path point, String volume, Path root) {}
+
+    /** The mount that has an absolute, normalized path. Null if it is another file system. */
+    public static @Nullable VolumeMount volumeAt(Path path) throws IOException {
+        VolumeMount found = null;
+        Path deepest = Path.of("/");
+        for (String line : Files.readAllLines(Path.of("/proc/self/mountinfo"))) {
+            String[] fields = line.split(" ", 6);
+            Path point = Path.of(unescape(fields[4]));
+            if (path.startsWith(point) && point.startsWith(deepest)) {
+                String[] kind = line.substring(line.indexOf(" - ") + 3).split(" ", 3);
+                deepest = point;
+                found =
+                        kind[0].equals("fuse.keelfs")
+                                ? new VolumeMount(
+                                        point,
+                                        unescape(kind[1]).replaceFirst("^keelfs:", ""),
+                                        Path.of(unescape(fields[3])))
+                                : null;
+            }
+        }
+        return found;
+    }
+
     /** The kernel writes space, tab, line end and backslash as three octal digits. */
     private static String unescape(String field) {
         return field.replace("\\040", " ")

@@ -16,6 +16,7 @@ import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
+import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -122,6 +123,31 @@ public final class VolumeSession implements AutoCloseable {
                                     host.cert(),
                                     host.key())),
                     host.volume());
+        }
+
+        /** The given options, each behind a space, for a command that a message suggests. */
+        public String words() {
+            return (dir == null ? "" : " --dir " + dir)
+                    + (config == null ? "" : " --config " + config)
+                    + (volume == null ? "" : " --volume " + volume);
+        }
+
+        /** The same options for the volume of a path. */
+        public Options of(VolumePath path) {
+            var other = new Options();
+            other.dir = dir;
+            other.config = config;
+            other.volume = volume;
+            if (path.mount() instanceof MountTable.VolumeMount mount) {
+                if (volume != null && !volume.equals(mount.volume())) {
+                    throw new CliException(
+                            ExitCode.USAGE,
+                            "%s is on a mount of the volume %s, not of %s"
+                                    .formatted(path, mount.volume(), volume));
+                }
+                other.volume = mount.volume();
+            }
+            return other;
         }
 
         public VolumeSession open() throws IOException {
@@ -233,6 +259,11 @@ public final class VolumeSession implements AutoCloseable {
         stack.vfs().prefetcher().beforeChange(call, file);
     }
 
+    /** Gives a file the chunks of another one, which is not shorter. */
+    public void cloneFile(InodeId source, InodeId target) {
+        stack.checked().cloneFile(call, source, target);
+    }
+
     /** A new packer. The caller closes it. */
     public Packer packer() {
         return stack.packer();
@@ -242,7 +273,7 @@ public final class VolumeSession implements AutoCloseable {
     public boolean mayWrite(Attributes file) {
         SessionRights rights = stack.fileSystem().rights();
         return (rights.role() != VolumeRole.READER && rights.hasUid(file.uid()))
-                || stack.mayWrite(call, file.inode());
+                || stack.checked().mayWrite(call, file.inode());
     }
 
     /** The user of this command. */

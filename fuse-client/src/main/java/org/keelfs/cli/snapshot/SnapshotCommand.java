@@ -33,6 +33,7 @@ import picocli.CommandLine.Parameters;
         subcommands = {
             SnapshotCommand.CreateSnapshot.class,
             SnapshotCommand.ListSnapshots.class,
+            DiffCommand.class,
             SnapshotCommand.DeleteSnapshot.class,
             ScheduleCommand.class
         })

@@ -9,6 +9,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.wire.proto.ChangeProto.ChangedInode;
 import org.keelfs.wire.proto.ChangeProto.StoredPath;
+import org.keelfs.wire.proto.ChangeProto.WatchEvent;
 
 /**
  * Turns the stored paths of one reply into plain ones. Decrypts each name once. Not thread-safe.
@@ -36,6 +37,17 @@ public final class PathDecoder {
                 change.getAttributes(),
                 change.getContents(),
                 change.getMoved());
+    }
+
+    public VolumeEvent decode(WatchEvent event) {
+        return new VolumeEvent(
+                event.getAction(),
+                decode(event.getPath()),
+                decode(event.getTarget()),
+                event.getDirectory(),
+                event.getTimeMs(),
+                event.getUid(),
+                event.getClient());
     }
 
     private List<Name> decode(StoredPath path) {

@@ -388,9 +388,9 @@ public final class ClientStack implements AutoCloseable {
         return new VolumeSnapshots(session, plainNames);
     }
 
-    /** {@link CheckedFileSystem#mayWrite}. */
-    public boolean mayWrite(Call call, InodeId inode) {
-        return checked.mayWrite(call, inode);
+    /** For the operations that {@link FileSystem} lacks. Takes no plain names. */
+    public CheckedFileSystem checked() {
+        return checked;
     }
 
     /** The block devices of the volume, for this user. */

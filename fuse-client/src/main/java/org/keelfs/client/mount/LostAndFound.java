@@ -209,7 +209,7 @@ final class LostAndFound {
         candidates.addAll(lost.ancestors(file));
         for (InodeId top : candidates) {
             try {
-                if (stack.mayWrite(call, top)) {
+                if (stack.checked().mayWrite(call, top)) {
                     var above = new Place(top, top.equals(InodeId.ROOT) ? "" : stack.path(top));
                     return directory(
                             call,

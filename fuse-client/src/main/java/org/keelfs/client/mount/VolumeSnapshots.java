@@ -1,16 +1,21 @@
 package org.keelfs.client.mount;
 
 import com.google.protobuf.ByteString;
+import java.util.List;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.changes.InodeChange;
 import org.keelfs.client.changes.PathDecoder;
+import org.keelfs.client.changes.VolumeEvent;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
+import org.keelfs.wire.proto.ChangeProto.WatchReply;
+import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
 import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsRequest;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
@@ -106,6 +111,35 @@ public final class VolumeSnapshots {
             page.getChangesList().forEach(change -> each.accept(decoder.decode(change)));
             after = page.getNext();
         } while (after != 0);
+    }
+
+    /**
+     * Begins to watch the volume. EPERM without the right.
+     *
+     * @return gives the next events, or none, at each call. A failed call can be repeated. Not
+     *     thread-safe
+     */
+    public Supplier<List<VolumeEvent>> watch() {
+        var place = WatchRequest.newBuilder().setVolume(session.volume().getName());
+        var _ = poll(place);
+        return () -> poll(place);
+    }
+
+    private List<VolumeEvent> poll(WatchRequest.Builder place) {
+        WatchReply reply = session.call(RpcMethod.WATCH, _ -> place.build(), WatchReply.parser());
+        requireSuccess(reply.getErrno(), reply.getMessage());
+        place.setRing(reply.getRing()).setNext(reply.getNext());
+        PathDecoder decoder = names.decoder();
+        return reply.getEventsList().stream().map(decoder::decode).toList();
+    }
+
+    /** The snapshot of this name in a list. ENOENT if there is none. */
+    public static SnapshotValue named(ListSnapshotsReply list, String name) {
+        return list.getSnapshotsList().stream()
+                .filter(each -> !each.getDeleting() && each.getName().equals(name))
+                .findAny()
+                .orElseThrow(
+                        () -> new FsException(Errno.ENOENT, "there is no snapshot '" + name + "'"));
     }
 
     private static void requireSuccess(int errno, String message) {

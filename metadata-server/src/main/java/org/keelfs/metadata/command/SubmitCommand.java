@@ -39,7 +39,8 @@ public record SubmitCommand(
         long firstSequence,
         List<IssuedCommand> commands,
         long acknowledgedSequence,
-        AuditStamp stamp)
+        AuditStamp stamp,
+        CommandObserver observer)
         implements MetadataCommand<List<CommandResult>> {
     /**
      * Answers that one record deletes. A command that waited for long can keep a great many. Each
@@ -55,6 +56,16 @@ public record SubmitCommand(
 
     public SubmitCommand {
         commands = List.copyOf(commands);
+    }
+
+    /** A batch that nobody watches. */
+    public SubmitCommand(
+            SessionId session,
+            long firstSequence,
+            List<IssuedCommand> commands,
+            long acknowledgedSequence,
+            AuditStamp stamp) {
+        this(session, firstSequence, commands, acknowledgedSequence, stamp, CommandObserver.NONE);
     }
 
     /** Submits all commands: in one record, or in several if their rows are very long. */
@@ -76,7 +87,8 @@ public record SubmitCommand(
                                     firstSequence + results.size(),
                                     rest,
                                     acknowledgedSequence,
-                                    stamp));
+                                    stamp,
+                                    observer));
         }
         Invariant.check(last.isDone(), "the log applies a command at once");
         return last;
@@ -142,6 +154,7 @@ public record SubmitCommand(
         CommandResult result =
                 CommandCodec.encode(CommandGate.run(tables, row.rights(), issued, origin));
         trail.after(issued, result);
+        observer.onCommand(tables, row.rights(), issued, result);
         tables.putReply(session, sequence, result.toByteArray());
         return result;
     }

@@ -21,6 +21,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseNeed;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.command.CommandObserver;
 import org.keelfs.metadata.command.SubmitCommand;
 import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.lease.LeaseDriver;
@@ -28,6 +29,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.log.Submitted;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.metadata.snapshot.Watches;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
@@ -70,6 +72,7 @@ public final class SubmitService {
     private final SessionEnds ends;
     private final ServerDisk disk;
     private final long incarnation;
+    private final Watches watches;
     private final Map<Key, Batch> running = new HashMap<>();
     private long commandCount;
 
@@ -92,6 +95,12 @@ public final class SubmitService {
         this.ends = ends;
         this.disk = disk;
         this.incarnation = incarnation;
+        this.watches = new Watches(clock);
+    }
+
+    /** The events of the applied commands. */
+    public Watches watches() {
+        return watches;
     }
 
     private record Key(SessionId session, long firstSequence) {}
@@ -339,15 +348,19 @@ public final class SubmitService {
      * command wait too: their answers rest on earlier records.
      */
     private void apply(Batch batch) {
+        var stamp =
+                new AuditStamp(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
+        CommandObserver observer = watches.observer(batch.session.volume(), stamp);
         var command =
                 new SubmitCommand(
                         batch.session.id(),
                         batch.key.firstSequence(),
                         batch.commands,
                         batch.request.getAcknowledgedSequence(),
-                        new AuditStamp(
-                                batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull()));
+                        stamp,
+                        observer);
         var applied = command.submitTo(log);
+        observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
             // Nothing depends on access times, so they keep no reader waiting.
             release(batch);

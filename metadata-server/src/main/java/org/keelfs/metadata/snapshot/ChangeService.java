@@ -9,6 +9,8 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.wire.proto.ChangeProto.DiffReply;
 import org.keelfs.wire.proto.ChangeProto.DiffRequest;
+import org.keelfs.wire.proto.ChangeProto.WatchReply;
+import org.keelfs.wire.proto.ChangeProto.WatchRequest;
 
 /**
  * Answers the calls that ask what has changed. An answer shows only what is durable. Confined to
@@ -16,9 +18,21 @@ import org.keelfs.wire.proto.ChangeProto.DiffRequest;
  *
  * @param readers run the scans of layers
  */
-public record ChangeService(MetadataLog log, Executor readers) {
+public record ChangeService(MetadataLog log, Watches watches, Executor readers) {
     /** Adds the calls that this service answers. */
     public void addTo(RpcRoutes routes) {
+        routes.add(
+                RpcMethod.WATCH,
+                WatchRequest.parser(),
+                (rpc, request) ->
+                        SnapshotService.answer(
+                                rpc,
+                                () -> watch(rpc, request),
+                                e ->
+                                        WatchReply.newBuilder()
+                                                .setErrno(e.errno().number())
+                                                .setMessage(String.valueOf(e.getMessage()))
+                                                .build()));
         routes.add(
                 RpcMethod.DIFF,
                 DiffRequest.parser(),
@@ -45,5 +59,12 @@ public record ChangeService(MetadataLog log, Executor readers) {
                         _ -> log.readCommitted(tables -> DiffPage.read(tables, volume, request)),
                         readers)
                 .thenCompose(page -> log.syncRead().thenApply(_ -> page));
+    }
+
+    private CompletableFuture<WatchReply> watch(RpcRequest rpc, WatchRequest request) {
+        WatchReply reply = watches.read(managed(rpc, request.getVolume()).id(), request).build();
+        return reply.getEventsCount() == 0
+                ? CompletableFuture.completedFuture(reply)
+                : log.syncRead().thenApply(_ -> reply);
     }
 }

@@ -1,0 +1,32 @@
+package org.keelfs.cli.transfer;
+
+import org.jspecify.annotations.Nullable;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+
+/**
+ * What a restore brings back, and what it may destroy for that.
+ *
+ * @param path in the snapshot
+ * @param to in the live volume
+ * @param undo has the volume as it was before the restore; null without the right to make one
+ * @param force the caller lets files be overwritten without such a snapshot
+ */
+record RestoreOrder(
+        SnapshotValue from,
+        EntryPath path,
+        EntryPath to,
+        @Nullable SnapshotValue undo,
+        boolean force) {
+    boolean isInPlace() {
+        return path.equals(to);
+    }
+
+    boolean overwrites() {
+        return undo != null || force;
+    }
+
+    /** Whether names go that the snapshot lacks. */
+    boolean removes() {
+        return undo != null && isInPlace();
+    }
+}

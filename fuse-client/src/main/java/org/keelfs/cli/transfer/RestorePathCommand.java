@@ -1,0 +1,168 @@
+package org.keelfs.cli.transfer;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Printable;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.mount.VolumePath;
+import org.keelfs.cli.mount.VolumeSession;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.model.Attributes;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.wire.proto.SnapshotProto.ListSnapshotsReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs restore}. */
+@Command(
+        name = "restore",
+        description = {
+            "Brings back a file or a tree from a snapshot. No byte is copied.",
+            "With the role root it first takes a snapshot, overwrites files, and without --to removes what is newer. Other users remove nothing."
+        })
+public final class RestorePathCommand implements Callable<Integer> {
+    private static final DateTimeFormatter UNDO_NAME =
+            DateTimeFormatter.ofPattern("'before-restore-'uuuu-MM-dd-HHmmss.SSS", Locale.ROOT)
+                    .withZone(ZoneOffset.UTC);
+
+    @Mixin VolumeSession.Options options = new VolumeSession.Options();
+
+    @Parameters(
+            paramLabel = "PATH",
+            description = "A path on a mount, or in the volume; / is the whole volume.")
+    String path = "";
+
+    @Option(
+            names = "--from",
+            required = true,
+            paramLabel = "NAME",
+            description = "Name of the snapshot.")
+    String from = "";
+
+    @Option(
+            names = "--to",
+            paramLabel = "PATH",
+            description = "The new path, in the same volume; default: the old one.")
+    @Nullable String to;
+
+    @Option(names = "--force", description = "Without the role root: overwrite files that differ.")
+    boolean force;
+
+    @Override
+    public Integer call() throws IOException {
+        VolumePath source = VolumePath.parse(path);
+        VolumePath target = to == null ? source : VolumePath.parse(to);
+        if (!Objects.equals(source.mount(), target.mount())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "both paths must be on the same mount, or both be paths in the volume");
+        }
+        if (Stream.of(source, target).anyMatch(each -> each.names().indexOf(Name.SNAPSHOTS) == 0)) {
+            throw new CliException(ExitCode.USAGE, "give the path without .snapshots/NAME");
+        }
+        var report = new TransferReport(line -> System.err.println("keelfs restore: " + line));
+        try (var session = options.of(source).open("(restore)", VolumeTree.SETTINGS)) {
+            ListSnapshotsReply snapshots = session.snapshots().list(false);
+            SnapshotValue snapshot = VolumeSnapshots.named(snapshots, from);
+            var live = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
+            Attributes root = live.get(EntryPath.of(List.of(Name.SNAPSHOTS, Name.of(from))));
+            requireSameCluster(source, root);
+            VolumeTree old = live.below(root.inode());
+            boolean exists = check(old, source, live, target);
+            SnapshotValue undo =
+                    snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
+            try (var restore =
+                    new TreeRestore(
+                            session,
+                            old,
+                            new RestoreOrder(
+                                    snapshot,
+                                    EntryPath.of(source.names()),
+                                    EntryPath.of(target.names()),
+                                    undo,
+                                    force),
+                            report)) {
+                restore.run();
+            } finally {
+                report.end();
+            }
+            session.sync();
+        }
+        report.requireComplete();
+        return ExitCode.OK;
+    }
+
+    /** Two clusters may have volumes and snapshots of the same names. */
+    private void requireSameCluster(VolumePath source, Attributes root) throws IOException {
+        if (source.mount() instanceof MountTable.VolumeMount mount
+                && mount.root().getNameCount() == 0) {
+            Path seen = mount.point().resolve(Name.SNAPSHOTS.toString()).resolve(from);
+            if (Files.notExists(seen)
+                    || ((FileTime) Files.getAttribute(seen, "unix:ctime")).to(TimeUnit.NANOSECONDS)
+                            != root.ctimeNs()) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        mount.point() + " is a mount of another cluster: give its --config");
+            }
+        }
+    }
+
+    /** Refuses a bad order before anything changes. Returns whether the target exists. */
+    private boolean check(VolumeTree old, VolumePath source, VolumeTree live, VolumePath target) {
+        Attributes then = old.find(EntryPath.of(source.names()));
+        if (then == null) {
+            throw new CliException(
+                    ExitCode.NOT_FOUND,
+                    "the snapshot %s has no %s; see keelfs versions".formatted(from, source));
+        }
+        EntryPath at = EntryPath.of(target.names());
+        Attributes now = live.find(at);
+        if (!source.equals(target)) {
+            FsException.require(
+                    live.find(at.parent()) != null,
+                    Errno.ENOENT,
+                    "the directory of " + target + " does not exist");
+            FsException.require(
+                    now == null || !now.isDirectory() || then.isDirectory(),
+                    Errno.EISDIR,
+                    target + " is a directory; --to takes the new path of the file");
+        }
+        return now != null;
+    }
+
+    private SnapshotValue takeUndo(VolumeSession session, VolumePath target, boolean exists) {
+        SnapshotReply reply = session.snapshots().create(UNDO_NAME.format(Instant.now()));
+        if (!reply.getMessage().isEmpty()) {
+            System.err.println("keelfs restore: " + Printable.of(reply.getMessage()));
+        }
+        String name = reply.getSnapshot().getName();
+        String quoted = "'" + target.toString().replace("'", "'\\''") + "'";
+        String how =
+                exists
+                        ? "keelfs restore %s --from %s%s".formatted(quoted, name, options.words())
+                        : "remove " + quoted;
+        System.out.println(Printable.of("Took the snapshot %s. To undo: %s".formatted(name, how)));
+        return reply.getSnapshot();
+    }
+}

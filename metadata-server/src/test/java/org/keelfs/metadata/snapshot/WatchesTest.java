@@ -1,0 +1,84 @@
+package org.keelfs.metadata.snapshot;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.keelfs.audit.AuditStamp;
+import org.keelfs.base.Clock;
+import org.keelfs.metadata.command.CommandObserver;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+import org.keelfs.tables.StoredTables;
+import org.keelfs.wire.proto.ChangeProto.WatchEvent;
+import org.keelfs.wire.proto.ChangeProto.WatchReply;
+import org.keelfs.wire.proto.ChangeProto.WatchRequest;
+import org.keelfs.wire.proto.MetadataProto.CommandResult;
+
+/** The rings of events. */
+final class WatchesTest {
+    private final Watches watches = new Watches(Clock.SYSTEM);
+    private final AuditStamp stamp = new AuditStamp("host", 1);
+    private final Tables tables = StoredTables.inMemory();
+    private final WatchRequest.Builder place = WatchRequest.newBuilder();
+
+    @BeforeEach
+    void makeVolume() {
+        tables.putVolume(new VolumeRow(1, "v", 1 << 20, 3, new byte[0], InodeId.ROOT));
+    }
+
+    private void create(int count, boolean written) {
+        CommandObserver observer = watches.observer(1, stamp);
+        var issued =
+                new IssuedCommand(
+                        Caller.ROOT,
+                        1,
+                        CreateCommand.of(InodeId.ROOT, Name.of("n".repeat(255)), 0100644));
+        for (int i = 0; i < count; i++) {
+            observer.onCommand(
+                    tables, SessionRights.ROOT, issued, CommandResult.getDefaultInstance());
+        }
+        observer.onEnd(written);
+    }
+
+    private List<WatchEvent.Action> read() {
+        WatchReply.Builder reply = watches.read(1, place.build());
+        place.setRing(reply.getRing()).setNext(reply.getNext());
+        return reply.getEventsList().stream().map(WatchEvent::getAction).toList();
+    }
+
+    @Test
+    void onlyAWatchedVolumeHasEvents() {
+        assertEquals(List.of(), read());
+        assertSame(CommandObserver.NONE, watches.observer(2, stamp));
+        assertNotSame(CommandObserver.NONE, watches.observer(1, stamp));
+    }
+
+    @Test
+    void aSlowReaderIsToldOfTheLossAndGoesOn() {
+        read();
+        for (int i = 0; i < 80; i++) {
+            create(1000, true);
+        }
+        assertEquals(List.of(WatchEvent.Action.LOST), read());
+        create(1, true);
+        assertEquals(List.of(WatchEvent.Action.CREATE), read());
+        assertEquals(List.of(), read());
+    }
+
+    @Test
+    void aRecordThatFailedShowsNoEvent() {
+        read();
+        create(2, false);
+        assertEquals(List.of(WatchEvent.Action.LOST), read());
+    }
+}
