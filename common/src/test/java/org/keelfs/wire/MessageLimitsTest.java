@@ -141,6 +141,7 @@ class MessageLimitsTest {
             case STRING, BYTES -> bytesMax(field);
             case BOOL, ENUM -> 1;
             case FIXED64, SFIXED64 -> 8;
+            case FIXED32 -> 4;
             case UINT32, SINT32 -> 5;
             default -> 10;
         };
