@@ -65,7 +65,7 @@ final class SnapshotTest {
     void leavesCleanTables() {
         host.deleteAll();
 
-        // A replica may have missed the last write for now. The mount reports that, and the server
+        // A replica may have missed the last write. The mount reports that, and the server
         // repairs it.
         Shell.Result checked = cluster.admin("fsck");
         assertTrue(
