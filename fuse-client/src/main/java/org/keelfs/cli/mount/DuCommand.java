@@ -85,18 +85,24 @@ public final class DuCommand implements Callable<Integer> {
 
     private static String askMount(Path path) throws IOException {
         var _ = MountTable.mountOf(path.toRealPath());
-        if (Files.isDirectory(path)
-                && new InodeId((Long) Files.getAttribute(path, "unix:ino")).isOld()) {
-            throw new CliException(ExitCode.FAILURE, MountQuotas.NO_SUMS);
-        }
+        requireLive(new InodeId((Long) Files.getAttribute(path, "unix:ino")));
         return MountQuestions.ask(path, MountQuotas.USAGE.toString());
     }
 
     private static String askVolume(VolumeSession session, String path) throws Exception {
         try {
+            requireLive(session.files().attributes(path).inode());
             return session.files().usage(path);
         } catch (FsException e) {
             throw VolumeFiles.naming(path, e);
+        }
+    }
+
+    private static void requireLive(InodeId inode) {
+        if (inode.isOld()) {
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    "snapshots keep no sums: use du(1), or `keelfs snapshot list`");
         }
     }
 }

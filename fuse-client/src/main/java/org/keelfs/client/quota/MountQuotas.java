@@ -38,10 +38,6 @@ public final class MountQuotas {
      */
     public static final Name USAGE = Name.of("system.keelfs.usage");
 
-    /** Why a directory of a snapshot has no {@link #USAGE}. */
-    public static final String NO_SUMS =
-            "snapshots keep no sums of directories: use du(1), or `keelfs snapshot list`";
-
     private static final Usage ONE_FILE = new Usage(0, 1);
 
     /** Smaller files lose a name without a wait: git(1) links and removes each object. */
@@ -277,7 +273,6 @@ public final class MountQuotas {
     /** The value of {@link #USAGE}. A file has its own usage. */
     public byte[] usage(Call call, InodeId inode) {
         Attributes now = reader.attributes(call, inode);
-        FsException.require(!now.isDirectory() || !inode.isOld(), Errno.ENODATA, NO_SUMS);
         Usage usage = now.isDirectory() ? below(call, inode) : Usage.of(now);
         return (usage.bytes() + " " + usage.files()).getBytes(StandardCharsets.US_ASCII);
     }

@@ -206,6 +206,10 @@ while not os.path.exists(os.environ["TWINS"] + "/stop"):
                 cluster.keelfs("snapshot", "list", "--config", cluster.config("mount1").toString())
                         .orThrow();
         assertTrue(listed.matches("(?s).*by-hand +\\S+Z +command +\\S+ \\S*B +ready.*"), listed);
+        assertTrue(
+                cluster.admin("du", ".snapshots/by-hand")
+                        .errors()
+                        .contains("snapshots keep no sums"));
         cluster.admin("snapshot", "delete", "by-hand").orThrow();
         sh("fails 'No such file' ls .snapshots/by-hand");
     }
