@@ -25,8 +25,8 @@ import org.keelfs.namespace.Modes;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * One restore of a file or a tree (DESIGN, "Versions and restore"). One thread walks the
- * directories, and workers restore the files. Never follows a symbolic link.
+ * One restore of a file or a tree (DESIGN, "Snapshots"). One thread walks the directories, and
+ * workers restore the files. Never follows a symbolic link.
  */
 final class TreeRestore implements AutoCloseable {
     /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
