@@ -37,6 +37,9 @@ public final class CommandGate {
                 && !command.isUnseen()) {
             return Errno.EROFS;
         }
+        if (changesSnapshot(command)) {
+            return Errno.EROFS;
+        }
         if (hasCaller(command) && !speaksFor(rights, issued.caller())) {
             return Errno.EPERM;
         }

@@ -74,7 +74,7 @@ public class LayoutRules {
 
     /** Whether the session gets a read-only layout, even if it holds WRITE. */
     static boolean asReader(ChunkRow row, Ask ask) {
-        return (ask.isFrozen(row) && !ask.changes())
+        return (ask.isFrozen(row) && !(ask.changes() && ask.isWriter()))
                 || ask.want().use() == Use.FREEZE
                 || ask.want().use() == Use.READ_ONLY;
     }

@@ -212,7 +212,9 @@ public final class LayoutTable<R extends ChunkRequest> {
                         id == null ? null : handedOver.get(id),
                         leases.lastEviction(),
                         row != null && tables.snapshots().shares(want.inode(), want.index()));
-        if (ask.isWriter() || ask.isShared()) {
+        if (ask.isWriter()
+                || ask.isShared()
+                || (row != null && row.lastWriter() == request.session.value())) {
             writers.add(request.session);
         }
         boolean sealerLives = row != null && sealing != null && lives(row, sealing);

@@ -19,6 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.awaitility.Awaitility;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.config.TlsFiles;
@@ -49,6 +50,7 @@ import org.keelfs.wire.proto.NodeProto.Hint;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SectorResult;
+import org.keelfs.wire.proto.SnapshotProto.YieldReply;
 
 /** A metadata server in this process, and callers of it over real connections. */
 final class TestServer implements AutoCloseable {
@@ -326,6 +328,10 @@ final class TestServer implements AutoCloseable {
         long sequence;
         long lockSequence;
 
+        /** Answers SYNC_MOUNT and YIELD. Both answers may be empty. */
+        volatile Consumer<RpcRequest> snapshotSteps =
+                step -> step.reply(YieldReply.getDefaultInstance());
+
         Mount(String name, String volume) throws IOException {
             this(name, volume, authority.issue(name, Role.CLIENT, List.of()));
             open();
@@ -343,6 +349,9 @@ final class TestServer implements AutoCloseable {
             if (request.method() == RpcMethod.LOCK_NOTICE) {
                 notices.add(request.decode(LockNoticeRequest.parser()));
                 request.reply(LockNoticeReply.getDefaultInstance());
+            } else if (request.method() == RpcMethod.SYNC_MOUNT
+                    || request.method() == RpcMethod.YIELD) {
+                snapshotSteps.accept(request);
             } else {
                 recalls.addAll(request.decode(RecallRequest.parser()).getRecallsList());
                 request.reply(RecallReply.getDefaultInstance());

@@ -103,7 +103,7 @@ final class ChunkState {
         return switch (use) {
             case READ -> !writeHeld || written || chunk.isFrozen();
             case CHANGE -> !writeHeld || written;
-            case FREEZE -> chunk.isFrozen() && chunk.grant().mode() == ChunkGrant.Mode.READ;
+            case FREEZE -> chunk.isCloneable() && chunk.grant().mode() == ChunkGrant.Mode.READ;
         };
     }
 

@@ -129,6 +129,14 @@ public class OpenChunk {
         return layout.getFrozen();
     }
 
+    /**
+     * Whether no writer goes on in this epoch. A snapshot alone does not promise that: it may be
+     * deleted.
+     */
+    boolean isCloneable() {
+        return layout.getCloneable();
+    }
+
     /** Whether the nodes take catch-ups and repairs from this session. */
     boolean mayRepair() {
         return !layout.getReadOnly();

@@ -41,6 +41,9 @@ public final class MemoryCluster implements AutoCloseable {
     public volatile boolean leaseHeld = true;
     public volatile long capabilityMs = 60_000;
 
+    /** Whether a snapshot shares all chunks. Layouts are for readers then. */
+    public volatile boolean inSnapshot;
+
     /** Whether the server has granted a lease, when it has made up its mind. */
     public volatile CompletableFuture<Boolean> leaseGranted =
             CompletableFuture.completedFuture(true);
@@ -74,6 +77,7 @@ public final class MemoryCluster implements AutoCloseable {
         final long chunk;
         final ByteString key;
         final long created;
+        long keyId;
         long epoch;
         boolean open;
         long holder;
@@ -81,6 +85,7 @@ public final class MemoryCluster implements AutoCloseable {
         Row(long chunk, ByteString key, long epoch, long holder) {
             this.chunk = chunk;
             this.key = key;
+            this.keyId = chunk;
             this.created = epoch;
             this.epoch = epoch;
             this.open = true;
@@ -238,10 +243,12 @@ public final class MemoryCluster implements AutoCloseable {
             row.holder = session;
         }
         answer.setChunk(row.chunk)
-                .setKeyId(row.chunk)
+                .setKeyId(row.keyId)
                 .setEpoch(row.epoch)
                 .setOpen(row.open)
-                .setWritable(true)
+                .setWritable(!inSnapshot)
+                .setFrozen(inSnapshot)
+                .setCloneable(inSnapshot && want.getFreeze())
                 .setCreatedEpoch(row.created == row.epoch ? row.epoch : 0)
                 .setWrappedKey(row.key)
                 .setExpiresMs(System.currentTimeMillis() + capabilityMs);
@@ -289,6 +296,14 @@ public final class MemoryCluster implements AutoCloseable {
     /** The chunks of a file from an index on are dropped, as a truncation does it. */
     public synchronized void drop(InodeId inode, long firstIndex) {
         rows.keySet().removeIf(p -> p.inode().equals(inode) && p.index() >= firstIndex);
+    }
+
+    /** A chunk is replaced by an empty one with the same key. */
+    public synchronized void copy(ChunkPosition at) {
+        Row origin = rows.get(at);
+        var copy = new Row(chunkIds++, origin.key, epochs++, 0);
+        copy.keyId = origin.keyId;
+        rows.put(at, copy);
     }
 
     /** All nodes are lost for good, and empty ones take their places. */

@@ -14,6 +14,7 @@ public final class History {
     private final TreeMap<Integer, List<SectorAccess>> bySector = new TreeMap<>();
     private final TreeMap<Integer, TreeMap<Long, Long>> openedAt = new TreeMap<>();
     private final List<Cut> snapshots = new ArrayList<>();
+    private final List<SnapshotReads> volumeSnapshots = new ArrayList<>();
     private long clock;
 
     /** A snapshot, with the value of each sector from 0 on. */
@@ -37,6 +38,17 @@ public final class History {
     /** The write's bytes are sent in this epoch. */
     public void sent(SectorAccess operation, long epoch) {
         operation.epoch = epoch;
+    }
+
+    /** The write's bytes are sent by a session that the server has ended. */
+    public void sentAfterEviction(SectorAccess operation) {
+        operation.evicted = true;
+    }
+
+    /** A snapshot of the volume is made now. {@link #check} includes its reads. */
+    public SnapshotReads volumeSnapshot(int number, long askedAt) {
+        volumeSnapshots.add(new SnapshotReads(number, askedAt, ++clock));
+        return volumeSnapshots.getLast();
     }
 
     /** The write is answered. */
@@ -100,11 +112,19 @@ public final class History {
         }
         for (Cut snapshot : snapshots) {
             if (!isOneCut(snapshot)) {
-                var sectors = bySector.keySet().stream().map(this::picture).toList();
-                return snapshot + " is no cut of the history:\n" + String.join("\n", sectors);
+                return snapshot + " is no cut of the history:\n" + picture();
+            }
+        }
+        for (SnapshotReads snapshot : volumeSnapshots) {
+            if (snapshot.check(bySector) instanceof String broken) {
+                return broken + "\n" + picture();
             }
         }
         return null;
+    }
+
+    private String picture() {
+        return String.join("\n", bySector.keySet().stream().map(this::picture).toList());
     }
 
     private boolean isLinearizable(List<SectorAccess> ofSector) {

@@ -29,6 +29,9 @@ public final class SectorAccess {
     /** Operation epoch of a write's last attempt; 0 before it was first sent. */
     long epoch;
 
+    /** Whether a write was sent by a session that the server had ended. */
+    boolean evicted;
+
     SectorAccess(int client, int sector, boolean write, long value, long invokedAt) {
         this.client = client;
         this.sector = sector;

@@ -50,7 +50,10 @@ final class Fault {
             cluster.metadata.dropClone();
         }
         if (scheduler.chance(options.healerPercent)) {
-            cluster.metadata.healOne();
+            cluster.healing.healOne();
+        }
+        if (scheduler.chance(options.snapshotPercent)) {
+            cluster.snapshots.step();
         }
         if (options.packPercent > 0) {
             cluster.packs.tick();

@@ -30,6 +30,7 @@ final class SimClient {
     final int index;
     final SimCluster cluster;
     final SimPackReader packReader;
+    private final SimSnapshotReader snapshotReader;
     private final SimIo io;
     private final SimOpener opener;
     private final ArrayDeque<SimOperation> pending = new ArrayDeque<>();
@@ -54,6 +55,9 @@ final class SimClient {
     private boolean returning;
     private boolean drainDue;
 
+    /** Times that this client has given up all epochs in which it writes. */
+    private long yields;
+
     private record Granted(LeaseState lease, long version) {}
 
     SimClient(int index, SimCluster cluster) {
@@ -62,7 +66,8 @@ final class SimClient {
         this.session = cluster.newSession();
         this.counters = cluster.rules.counters();
         this.left = cluster.options.operationsPerClient;
-        this.packReader = new SimPackReader(this);
+        this.packReader = new SimPackReader(this, cluster.metadata.file());
+        this.snapshotReader = new SimSnapshotReader(this);
         this.io = new SimIo(this);
         this.opener = new SimOpener(this);
     }
@@ -96,7 +101,11 @@ final class SimClient {
     }
 
     boolean finished() {
-        return left == 0 && running.isEmpty() && pending.isEmpty() && threads == 0;
+        return left == 0
+                && running.isEmpty()
+                && pending.isEmpty()
+                && threads == 0
+                && snapshotReader.finished();
     }
 
     boolean isHost() {
@@ -114,6 +123,7 @@ final class SimClient {
             think();
         }
         heartbeat(incarnation);
+        snapshotReader.start();
     }
 
     // ---- running, paused or dead ----
@@ -179,6 +189,7 @@ final class SimClient {
     }
 
     private void newSession() {
+        yields += cluster.rules.yieldsWithItsSession() ? 1 : 0;
         session = cluster.newSession();
         cluster.trace("client %d is %s", index, session);
         mode = null;
@@ -275,6 +286,37 @@ final class SimClient {
     /** Whether an answer may rest on the lease alone. */
     boolean leaseIsValid() {
         return cluster.scheduler.nowNs() < validUntilNs;
+    }
+
+    // ---- snapshots of the volume ----
+
+    /** Answers YIELD at once. Writes in flight go on. */
+    void onYield(SessionId asked, Consumer<SessionId> reply) {
+        gate().accept(
+                        () -> {
+                            if (asked.equals(session)) {
+                                cluster.trace("client %d yields", index);
+                                yields++;
+                                reply.accept(asked);
+                            }
+                        });
+    }
+
+    long yields() {
+        return yields;
+    }
+
+    /** Whether a writer's layout with this {@link SimRules#yieldsBefore} is void. */
+    boolean hasYielded(long yieldsBefore) {
+        return cluster.rules.isYielded(yieldsBefore, yields);
+    }
+
+    /** The bytes of a write are sent in this epoch. */
+    void onSent(SimOperation write, long epoch) {
+        write.entries.forEach(entry -> cluster.history.sent(entry, epoch));
+        if (!cluster.metadata.leases().table().isOpen(session)) {
+            write.entries.forEach(cluster.history::sentAfterEviction);
+        }
     }
 
     // ---- workload ----

@@ -51,6 +51,7 @@ public final class SimCluster {
     final SimMetadata metadata;
     final SimHealing healing;
     final SimPacks packs;
+    final SimSnapshots snapshots;
     final SimPackCounts packCounts = new SimPackCounts();
     final History history = new History();
     final DeviceCounts counts = new DeviceCounts();
@@ -70,6 +71,7 @@ public final class SimCluster {
             int answered,
             DeviceCounts counts,
             SimPackCounts packCounts,
+            SimSnapshotCounts snapshotCounts,
             List<String> trace) {}
 
     private SimCluster(long seed, SimOptions options, SimRules rules, boolean tracing) {
@@ -84,6 +86,7 @@ public final class SimCluster {
         this.metadata = new SimMetadata(this);
         this.healing = new SimHealing(this);
         this.packs = new SimPacks(this);
+        this.snapshots = new SimSnapshots(this);
         for (int i = 0; i < options.clients; i++) {
             clients.add(new SimClient(i, this));
         }
@@ -105,6 +108,7 @@ public final class SimCluster {
                 cluster.history.answered(),
                 cluster.counts,
                 cluster.packCounts,
+                cluster.snapshots.counts,
                 cluster.trace == null ? List.of() : cluster.trace);
     }
 

@@ -19,11 +19,12 @@ record SimDevice(SimCluster cluster, Tables tables, InodeId file) {
         return row == null ? 0 : row.attributes().version();
     }
 
-    /** The epochs of another chunk end no write of a host. */
+    /** The epochs of another chunk end no write of a host, nor do those of a snapshot. */
     void onOpened(ChunkId chunk, long epoch) {
         var options = cluster.options;
         for (int index = 0; index < options.chunks; index++) {
-            if (!options.shared || chunk.equals(tables.chunkAt(file, index))) {
+            boolean hasOthers = options.shared || options.snapshotPercent > 0;
+            if (!hasOthers || chunk.equals(tables.chunkAt(file, index))) {
                 for (int sector = 0; sector < options.sectors; sector++) {
                     cluster.history.opened(index * options.sectors + sector, epoch);
                 }

@@ -8,10 +8,12 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
+import org.keelfs.register.CounterSource;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WholeChunk;
+import org.keelfs.replicaset.CatchUp;
 
 /**
  * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at
@@ -184,5 +186,29 @@ final class SimHealing {
             chosen.add(candidates.remove(cluster.scheduler.below(candidates.size())));
         }
         return new ReplicaSet(chosen);
+    }
+
+    /** A healer copies to one replica of the OPEN chunk, beside its holder if there is one (R7). */
+    void healOne() {
+        var row = cluster.metadata.chunk();
+        if (row == null || !row.opened()) {
+            return;
+        }
+        var grant =
+                new ChunkGrant(
+                        row.id(),
+                        row.epoch(),
+                        row.replicas(),
+                        cluster.whole(),
+                        ChunkGrant.Mode.READ,
+                        SimMetadata.HEALER);
+        var nodes = row.replicas().nodes();
+        var parts = new SimRules.SessionParts(grant, new CounterSource(), 1, false, nodes, null);
+        var target = nodes.get(cluster.scheduler.below(nodes.size()));
+        cluster.metadata.run(
+                new CatchUp(new SimRules.SimSession(parts), target, cluster.times()),
+                row,
+                null,
+                _ -> {});
     }
 }

@@ -206,7 +206,7 @@ final class SimIo {
 
     private void sent(SimOperation write, ChunkSession session) {
         write.sentUnder = client.grant();
-        write.entries.forEach(e -> cluster.history.sent(e, session.grant().epoch()));
+        client.onSent(write, session.grant().epoch());
     }
 
     private void write(SimOperation write, ChunkSession session) {

@@ -44,14 +44,11 @@ import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetSharedCommand;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
-import org.keelfs.register.ChunkGrant;
-import org.keelfs.register.CounterSource;
 import org.keelfs.register.FenceOutcome;
 import org.keelfs.register.FenceRound;
 import org.keelfs.register.Membership;
 import org.keelfs.register.Round;
 import org.keelfs.register.WholeChunk;
-import org.keelfs.replicaset.CatchUp;
 import org.keelfs.tables.StoredTables;
 
 /**
@@ -69,17 +66,17 @@ final class SimMetadata implements SimLeases.Port {
     private static final long LOG_MAX_NS = 6_000;
 
     /** Changes replica sets. */
-    private static final SessionId HEALER = new SessionId(Long.MAX_VALUE);
+    static final SessionId HEALER = new SessionId(Long.MAX_VALUE);
 
     private final SimCluster cluster;
     final SimKeys keys = new SimKeys();
-    final Tables tables = new StoredTables(keys);
+    final Tables tables;
     private final InodeId file;
     final InodeId clone;
     private final SimLeases leases;
     private LayoutTable<Asked> layouts;
     private final List<Asked> asked = new ArrayList<>();
-    private Epochs epochs = new Epochs(() -> Epochs.reserve(tables));
+    private Epochs epochs;
     private Fences fences;
 
     /** Nodes that were told to give a chunk away, and keep a tombstone until it is deleted. */
@@ -103,6 +100,8 @@ final class SimMetadata implements SimLeases.Port {
 
     SimMetadata(SimCluster cluster) {
         this.cluster = cluster;
+        this.tables = cluster.rules.tables(new StoredTables(keys));
+        this.epochs = new Epochs(() -> Epochs.reserve(tables));
         var options = cluster.options;
         int replicas = options.replicas;
         tables.putVolume(
@@ -149,9 +148,16 @@ final class SimMetadata implements SimLeases.Port {
         return tables.chunk(chunk);
     }
 
-    /** The chunks of both files. */
+    /**
+     * The chunks of both files and of the snapshots. A copy that is not OPEN comes before its
+     * origin.
+     */
     List<ChunkRow> chunks() {
-        return Stream.concat(chunksOf(file), chunksOf(clone)).toList();
+        var all = new ArrayList<>(Stream.concat(chunksOf(file), chunksOf(clone)).toList());
+        cluster.snapshots
+                .savedChunks()
+                .forEach(row -> all.add(row.origin() == null ? all.size() : 0, row));
+        return all;
     }
 
     private Stream<ChunkRow> chunksOf(InodeId inode) {
@@ -271,10 +277,29 @@ final class SimMetadata implements SimLeases.Port {
                             request.session(),
                             release -> onRecalled(request, release),
                             () -> answer(request, SimLayout.refused(Errno.EAGAIN)));
+            case SETTLE ->
+                    cluster.snapshots.settle(
+                            request.unsettled().getFirst(), opened -> onSettled(request, opened));
             case WAIT -> {
                 // The table returns the request later.
             }
         }
+    }
+
+    private void onSettled(Asked request, boolean opened) {
+        if (asked.contains(request)) {
+            request.onSettled(opened);
+            goOn(request);
+        }
+    }
+
+    LayoutTable<?> layouts() {
+        return layouts;
+    }
+
+    /** Ends the hold of a snapshot. */
+    void release(List<SessionId> yielded) {
+        layouts.release(VOLUME, yielded).forEach(this::goOn);
     }
 
     private void onRecalled(Asked request, Runnable release) {
@@ -343,6 +368,7 @@ final class SimMetadata implements SimLeases.Port {
         layouts = layoutTable();
         changing = false;
         cluster.healing.restart();
+        cluster.snapshots.restart();
         var again = List.copyOf(asked);
         asked.clear();
         again.forEach(request -> request.release.run());
@@ -523,7 +549,9 @@ final class SimMetadata implements SimLeases.Port {
 
     /** Whether all members can vote: no change of the set, no unopened copy, no tombstone. */
     boolean allVote() {
-        return !changing && chunksOf(file).allMatch(this::allVote);
+        return !changing
+                && Stream.concat(chunksOf(file), cluster.snapshots.savedChunks().stream())
+                        .allMatch(this::allVote);
     }
 
     private boolean allVote(ChunkRow row) {
@@ -553,29 +581,5 @@ final class SimMetadata implements SimLeases.Port {
         }
         former.removeAll(to.nodes());
         return true;
-    }
-
-    /** A healer copies to one replica of the OPEN chunk, beside its holder if there is one (R7). */
-    void healOne() {
-        var row = chunk();
-        if (row == null || !row.opened()) {
-            return;
-        }
-        var grant =
-                new ChunkGrant(
-                        row.id(),
-                        row.epoch(),
-                        row.replicas(),
-                        cluster.whole(),
-                        ChunkGrant.Mode.READ,
-                        HEALER);
-        var nodes = row.replicas().nodes();
-        var parts = new SimRules.SessionParts(grant, new CounterSource(), 1, false, nodes, null);
-        var target = nodes.get(cluster.scheduler.below(nodes.size()));
-        run(
-                new CatchUp(new SimRules.SimSession(parts), target, cluster.times()),
-                row,
-                null,
-                _ -> {});
     }
 }

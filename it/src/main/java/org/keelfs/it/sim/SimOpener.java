@@ -28,6 +28,7 @@ final class SimOpener {
     private @Nullable ChunkSession chunk;
     private boolean absent;
     private boolean opening;
+    private long yieldsBefore;
 
     /** No epoch that this client knows is greater. */
     private long seenEpoch;
@@ -110,6 +111,12 @@ final class SimOpener {
 
     /** Whether the chunk must be opened before this operation. */
     boolean isNeeded(SimOperation operation) {
+        if (!operation.kind.isExclusive()
+                && chunk != null
+                && chunk.grant().mode() == Mode.WRITE
+                && client.hasYielded(yieldsBefore)) {
+            return true;
+        }
         if (operation.kind.stores()) {
             return chunk == null || chunk.grant().mode() == Mode.READ;
         }
@@ -149,12 +156,17 @@ final class SimOpener {
                         known != null,
                         use);
         var session = client.session();
+        long yieldsAsked = client.yields();
         client.<SimLayout>ask(
                 reply -> cluster.metadata.layout(session, want, reply),
-                answer -> onLayout(want, answer));
+                answer ->
+                        onLayout(
+                                want,
+                                answer,
+                                cluster.rules.yieldsBefore(yieldsAsked, client.yields())));
     }
 
-    private void onLayout(ChunkWant want, SimLayout answer) {
+    private void onLayout(ChunkWant want, SimLayout answer, long yields) {
         if (answer.refusal() == Errno.EAGAIN) {
             var session = client.session();
             client.later(
@@ -168,6 +180,7 @@ final class SimOpener {
         }
         var row = answer.chunk();
         layout = answer;
+        yieldsBefore = yields;
         chunk = null;
         absent = row == null && answer.refusal() == null;
         if (row == null) {

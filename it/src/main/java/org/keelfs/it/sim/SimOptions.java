@@ -65,6 +65,12 @@ public final class SimOptions {
 
     public int metadataRestartPercent;
 
+    /** A snapshot of the volume is made or deleted. */
+    public int snapshotPercent;
+
+    /** Longest pause of a client between its reads of snapshots. */
+    public int snapshotPauseNs;
+
     /** Chance that the metadata server loses its power just after the commit of a pack. */
     public int powerCutPercent;
 
@@ -154,7 +160,7 @@ public final class SimOptions {
      * old chunk. Only their lease's time does, which a mount checks before each use of the lease.
      */
     boolean chunksEnd() {
-        return truncatePercent > 0 || copyPercent > 0 || packPercent > 0;
+        return truncatePercent > 0 || copyPercent > 0 || packPercent > 0 || snapshotPercent > 0;
     }
 
     /**
@@ -182,6 +188,18 @@ public final class SimOptions {
         metadataRestartPercent /= 3;
         // A shared device is packed only through a snapshot.
         copyPercent = shared ? 35 : copyPercent;
+    }
+
+    /**
+     * Adds snapshots of the volume, and their readers. The writes of a run then last as long as its
+     * faults.
+     */
+    public void addSnapshots() {
+        snapshotPercent = 60;
+        operationsPerClient = Math.max(operationsPerClient, 12);
+        thinkNs = Math.max(thinkNs, 80_000);
+        faultSteps = Math.max(faultSteps, 20);
+        snapshotPauseNs = 3 * thinkNs;
     }
 
     private static int sometimes(SplittableRandom random, int most) {

@@ -5,6 +5,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimPackCounts.PackCase;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.register.UncoveredSectors;
@@ -14,6 +15,7 @@ import org.keelfs.register.ValueRun;
 final class SimPackReader {
     private final SimClient client;
     private final SimCluster cluster;
+    private final InodeId file;
 
     /** The last pack that was opened. Its fragments may have moved since. */
     private @Nullable PackRow opened;
@@ -26,7 +28,8 @@ final class SimPackReader {
      */
     record Rest(int index, long pack, SectorRun run, List<ValueRun> found) {}
 
-    SimPackReader(SimClient client) {
+    SimPackReader(SimClient client, InodeId file) {
+        this.file = file;
         this.client = client;
         this.cluster = client.cluster;
     }
@@ -71,7 +74,7 @@ final class SimPackReader {
             return;
         }
         client.<Optional<PackRow>>askInAnySession(
-                reply -> reply.accept(cluster.packs.open(rest.index, rest.pack)),
+                reply -> reply.accept(cluster.packs.open(file, rest.index, rest.pack)),
                 pack -> {
                     opened = pack.orElse(null);
                     pack.ifPresentOrElse(read, () -> failed.accept(true));

@@ -20,6 +20,7 @@ import org.keelfs.metadata.command.DiscardFragmentsCommand;
 import org.keelfs.metadata.command.DrawIdsCommand;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Fragment;
@@ -66,11 +67,9 @@ final class SimPacks {
     }
 
     /** OPEN_PACK. Empty: the chunk has another pack now. */
-    Optional<PackRow> open(int index, long pack) {
+    Optional<PackRow> open(InodeId file, int index, long pack) {
         return Optional.ofNullable(
-                Packs.at(tables, metadata.file(), index) == pack
-                        ? tables.packs().pack(pack)
-                        : null);
+                Packs.at(tables, file, index) == pack ? tables.packs().pack(pack) : null);
     }
 
     /** BEGIN_PACK. A chunk that the other file has too is packed through that file. */

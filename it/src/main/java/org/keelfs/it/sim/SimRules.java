@@ -190,4 +190,34 @@ public class SimRules {
     public FragmentSwaps swaps() {
         return new FragmentSwaps();
     }
+
+    // ---- snapshots of the volume ----
+
+    /** The tables as the server's state machines see them. */
+    public Tables tables(Tables stored) {
+        return stored;
+    }
+
+    /** Whether layouts wait while a snapshot is made. */
+    public boolean holdsLayouts() {
+        return true;
+    }
+
+    /**
+     * The count of a client's YIELDs that a layout belongs to: that at its request, or at its
+     * answer.
+     */
+    public long yieldsBefore(long asked, long answered) {
+        return asked;
+    }
+
+    /** Whether a client has to give up a writer's layout. */
+    public boolean isYielded(long yieldsBefore, long yields) {
+        return yieldsBefore != yields;
+    }
+
+    /** Whether the end of its session counts as a YIELD for a client. */
+    public boolean yieldsWithItsSession() {
+        return true;
+    }
 }

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
+import org.keelfs.it.sim.SimSnapshotCounts.SnapshotCase;
 import org.keelfs.layout.ChunkWant;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
@@ -41,7 +42,7 @@ final class SimSharedChunk {
     /**
      * @param session null where there is no chunk
      */
-    private record Held(SimLayout layout, @Nullable ChunkSession session) {
+    private record Held(SimLayout layout, @Nullable ChunkSession session, long yieldsBefore) {
         boolean isWritable() {
             return layout.chunk() != null && layout.chunk().isShared();
         }
@@ -53,9 +54,20 @@ final class SimSharedChunk {
         this.index = index;
     }
 
+    /** Ends the epoch of a chunk that a snapshot may have by now. Returns whether it did. */
+    private boolean endIfYielded(Held held) {
+        boolean ends = held.isWritable() && client.hasYielded(held.yieldsBefore);
+        if (ends) {
+            endedEpoch = Math.max(endedEpoch, Objects.requireNonNull(held.layout.chunk()).epoch());
+            kept = null;
+        }
+        return ends;
+    }
+
     void begin(SimOperation operation) {
-        if (kept != null && (kept.isWritable() || !writes(operation))) {
-            run(operation, kept);
+        Held held = kept;
+        if (held != null && !endIfYielded(held) && (held.isWritable() || !writes(operation))) {
+            run(operation, held);
         } else {
             waiting.add(operation);
             ask();
@@ -85,14 +97,16 @@ final class SimSharedChunk {
                         endedEpoch != 0,
                         ChunkWant.Use.SHARED);
         var from = client.session();
+        long yieldsAsked = client.yields();
         client.<SimLayout>askInAnySession(
                 reply -> cluster.metadata.layout(from, want, reply),
                 layout -> {
+                    long yieldsBefore = cluster.rules.yieldsBefore(yieldsAsked, client.yields());
                     var row = layout.chunk();
                     if (layout.refusal() != null) {
                         client.later(ASK_AGAIN_NS, () -> resume(askers));
                     } else if (row == null) {
-                        use(new Held(layout, null), askers);
+                        use(new Held(layout, null, yieldsBefore), askers);
                     } else {
                         var grant =
                                 new ChunkGrant(
@@ -102,13 +116,20 @@ final class SimSharedChunk {
                                         cluster.whole(),
                                         ChunkGrant.Mode.SHARED,
                                         from);
-                        open(layout, row, grant, askers);
+                        open(
+                                new Held(
+                                        layout,
+                                        ChunkSession.joined(grant, client.counters(), null),
+                                        yieldsBefore),
+                                row,
+                                grant,
+                                askers);
                     }
                 });
     }
 
-    private void open(SimLayout layout, ChunkRow row, ChunkGrant grant, List<SimOperation> askers) {
-        var held = new Held(layout, ChunkSession.joined(grant, client.counters(), null));
+    private void open(Held held, ChunkRow row, ChunkGrant grant, List<SimOperation> askers) {
+        SimLayout layout = held.layout;
         if (row.opened()) {
             use(held, askers);
             return;
@@ -140,6 +161,11 @@ final class SimSharedChunk {
         Invariant.check(
                 held.isWritable() || askers.stream().noneMatch(SimSharedChunk::writes),
                 "a host that writes gets a SHARED epoch");
+        if (endIfYielded(held)) {
+            cluster.snapshots.counts.count(SnapshotCase.LATE_LAYOUT);
+            resume(askers);
+            return;
+        }
         boolean keeps = held.isWritable() || cluster.rules.hostKeeps(held.layout.chunk());
         kept = keeps ? held : null;
         askers.forEach(operation -> run(operation, held));
@@ -202,7 +228,7 @@ final class SimSharedChunk {
             return;
         }
         write.keyId = keyId;
-        write.entries.forEach(entry -> cluster.history.sent(entry, session.grant().epoch()));
+        client.onSent(write, session.grant().epoch());
         var round =
                 write.sent == null
                         ? new SharedWriteRound(

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -18,6 +19,9 @@ class SimulatorTest {
 
     /** A run with packers is four times as long. */
     private static final int PACK_SEEDS = 300;
+
+    /** A run with snapshots is three times as long. Each fourth one also has packers. */
+    private static final int SNAPSHOT_SEEDS = 300;
 
     /** Seeds of each variant's scenario on which the right rules must hold. */
     private static final int CONTROL_SEEDS = 60;
@@ -36,9 +40,19 @@ class SimulatorTest {
         assertTrue(answered > 10L * SEEDS, "operations are answered: " + answered);
     }
 
+    private static boolean lacksACase(SimPackCounts counts) {
+        return Stream.of(SimPackCounts.PackCase.values()).anyMatch(each -> counts.of(each) == 0);
+    }
+
+    /**
+     * One seed in some hundreds deduplicates, and each change of a round shifts it. So further
+     * seeds follow until then.
+     */
     private static void playWithPackers(int seeds) {
         var counts = new SimPackCounts();
-        for (long seed = 1; seed <= seeds; seed++) {
+        for (long seed = 1;
+                seed <= seeds || (seed <= 10 * PACK_SEEDS && lacksACase(counts));
+                seed++) {
             var result = Mutant.NONE_WITH_PACKS.run(seed, false);
             assertNull(
                     result.violation(),
@@ -61,6 +75,44 @@ class SimulatorTest {
         playWithPackers(10 * PACK_SEEDS);
     }
 
+    private static void playWithSnapshots(int seeds) {
+        var counts = new SimSnapshotCounts();
+        for (long seed = 1; seed <= seeds; seed++) {
+            Mutant variant =
+                    seed % 4 == 0
+                            ? Mutant.NONE_WITH_PACKS_AND_SNAPSHOTS
+                            : Mutant.NONE_WITH_SNAPSHOTS;
+            var result = variant.run(seed, false);
+            assertNull(
+                    result.violation(), variant + ", seed " + seed + ": " + variant.options(seed));
+            counts.add(result.snapshotCounts());
+        }
+        for (SimSnapshotCounts.SnapshotCase each : SimSnapshotCounts.SnapshotCase.values()) {
+            assertTrue(counts.of(each) > 0, each + " is missing in " + counts);
+        }
+    }
+
+    @Test
+    void aSnapshotNeverChangesAndHasTheWritesOfItsTime() {
+        playWithSnapshots(SNAPSHOT_SEEDS);
+    }
+
+    @Test
+    @Tag(Tags.VARIANTS)
+    void snapshotsHoldOverManySeeds() {
+        playWithSnapshots(10 * SNAPSHOT_SEEDS);
+    }
+
+    @Test
+    void aSeedWithSnapshotsRunTwiceGivesTheSameEvents() {
+        for (long seed = 1; seed <= 10; seed++) {
+            assertEquals(
+                    Mutant.NONE_WITH_SNAPSHOTS.run(seed, true).hash(),
+                    Mutant.NONE_WITH_SNAPSHOTS.run(seed, false).hash(),
+                    "seed " + seed);
+        }
+    }
+
     @Test
     void aSeedRunTwiceGivesTheSameEvents() {
         for (long seed = 1; seed <= 50; seed++) {
@@ -74,7 +126,11 @@ class SimulatorTest {
     @ParameterizedTest
     @EnumSource(Mutant.class)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
-        int seeds = variant.options(1).packPercent > 0 ? CONTROL_SEEDS / 4 : CONTROL_SEEDS;
+        SimOptions options = variant.options(1);
+        int seeds =
+                options.packPercent + options.snapshotPercent > 0
+                        ? CONTROL_SEEDS / 4
+                        : CONTROL_SEEDS;
         for (long seed = 1; seed <= seeds; seed++) {
             var result = SimCluster.run(seed, variant.options(seed), new SimRules(), false);
             assertNull(result.violation(), "seed " + seed + ": " + variant.options(seed));
@@ -82,10 +138,7 @@ class SimulatorTest {
     }
 
     @ParameterizedTest
-    @EnumSource(
-            value = Mutant.class,
-            mode = EnumSource.Mode.EXCLUDE,
-            names = {"NONE", "NONE_WITH_PACKS"})
+    @EnumSource(value = Mutant.class, mode = EnumSource.Mode.MATCH_NONE, names = "NONE.*")
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

@@ -425,6 +425,7 @@ public final class Layouts {
                         .setReadOnly(!work.maySeal(row))
                         .setWritable(writable)
                         .setCopy(row.origin() != null)
+                        .setCloneable(row.isFrozen() || want.getFreeze())
                         .setFrozen(
                                 row.isFrozen()
                                         || want.getFreeze()

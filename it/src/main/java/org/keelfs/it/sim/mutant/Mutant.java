@@ -185,6 +185,51 @@ public enum Mutant {
             o -> {
                 o.addPackers();
                 o.copyPercent = 60;
+            }),
+    /** Nothing is broken, and the volume gets snapshots. */
+    NONE_WITH_SNAPSHOTS(SimRules::new, SimOptions::addSnapshots),
+    NONE_WITH_PACKS_AND_SNAPSHOTS(
+            SimRules::new,
+            o -> {
+                o.addPackers();
+                o.addSnapshots();
+            }),
+    FROZEN_BY_REFERENCES_ALONE(SnapshotMutants.FreezesByReferences::new, SimOptions::addSnapshots),
+    LAYOUTS_DURING_THE_HOLD(
+            SnapshotMutants.HoldsNothing::new,
+            o -> {
+                o.addSnapshots();
+                o.shared = true;
+                o.thinkNs = 20_000;
+                o.operationsPerClient = 30;
+            }),
+    YIELD_KEEPS_LAYOUTS(SnapshotMutants.KeepsLayouts::new, SimOptions::addSnapshots),
+    YIELD_KEEPS_LATE_LAYOUTS(
+            SnapshotMutants.KeepsLateLayouts::new,
+            o -> {
+                o.addSnapshots();
+                o.shared = true;
+                o.clients = 1;
+                o.chunks = 2;
+                o.threadsPerClient = 3;
+                o.operationsPerClient = 50;
+                o.writePercent = 90;
+            }),
+    NEW_SESSION_KEEPS_LAYOUTS(
+            SnapshotMutants.KeepsLayoutsOfEndedSession::new,
+            o -> {
+                o.addSnapshots();
+                o.shared = true;
+                o.clientCrashPercent = 20;
+            }),
+    COPIED_WITHOUT_A_SEAL(SnapshotMutants.CopiesUnsealed::new, Mutant::unsettled),
+    SNAPSHOT_READ_WITHOUT_A_SEAL(SnapshotMutants.ReadsUnsealed::new, Mutant::unsettled),
+    TAKEN_OVER_AFTER_A_SNAPSHOTS_READER(
+            SnapshotMutants.TakesOverAfterReader::new,
+            o -> {
+                o.addSnapshots();
+                o.hints = 100;
+                o.snapshotPauseNs = 40_000;
             });
 
     private final Supplier<SimRules> rules;
@@ -203,7 +248,7 @@ public enum Mutant {
     }
 
     private boolean isBroken() {
-        return this != NONE && this != NONE_WITH_PACKS;
+        return !name().startsWith(NONE.name());
     }
 
     /** Runs one seed. */
@@ -306,5 +351,15 @@ public enum Mutant {
         o.clients = 1;
         o.sectors = 3;
         o.operationsPerClient = 20;
+    }
+
+    /** The replicas of a chunk differ when a snapshot is made. */
+    private static void unsettled(SimOptions o) {
+        o.addSnapshots();
+        o.shared = true;
+        o.writePercent = 70;
+        o.lossPercent = 25;
+        o.deadlineNs = 30_000;
+        o.snapshotPauseNs = 30_000;
     }
 }

@@ -6,14 +6,15 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.DeviceCounts;
 import org.keelfs.it.sim.SimPackCounts;
+import org.keelfs.it.sim.SimSnapshotCounts;
 import org.keelfs.it.sim.failover.FailoverCounts;
 import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
 
 /**
- * Replays seeds: {@code scripts/simulate [--failover | --packs] [--mutant NAME] SEED...}, or a
- * range {@code FROM..TO}.
+ * Replays seeds: {@code scripts/simulate [--failover | --packs | --snapshots] [--mutant NAME]
+ * SEED...}, or a range {@code FROM..TO}.
  */
 public final class Simulate {
     private final boolean failover;
@@ -21,6 +22,7 @@ public final class Simulate {
     private final PrintStream out;
     private DeviceCounts onDevices = new DeviceCounts();
     private SimPackCounts onPacks = new SimPackCounts();
+    private SimSnapshotCounts onSnapshots = new SimSnapshotCounts();
 
     private Simulate(boolean failover, @Nullable String variant, PrintStream out) {
         this.failover = failover;
@@ -32,7 +34,13 @@ public final class Simulate {
     public static void main(String[] arguments) {
         var seeds = new ArrayList<>(List.of(arguments));
         boolean failover = seeds.remove("--failover");
-        String variant = seeds.remove("--packs") ? Mutant.NONE_WITH_PACKS.name() : null;
+        boolean packs = seeds.remove("--packs");
+        String variant = packs ? Mutant.NONE_WITH_PACKS.name() : null;
+        if (seeds.remove("--snapshots")) {
+            variant =
+                    (packs ? Mutant.NONE_WITH_PACKS_AND_SNAPSHOTS : Mutant.NONE_WITH_SNAPSHOTS)
+                            .name();
+        }
         if (seeds.size() > 1 && seeds.getFirst().equals("--mutant")) {
             seeds.removeFirst();
             variant = seeds.removeFirst();
@@ -53,6 +61,7 @@ public final class Simulate {
         long failed = 0;
         var counts = new FailoverCounts();
         onPacks = new SimPackCounts();
+        onSnapshots = new SimSnapshotCounts();
         onDevices = new DeviceCounts();
         for (long seed = from; seed <= to; seed++) {
             boolean passed =
@@ -61,7 +70,11 @@ public final class Simulate {
         }
         out.printf(
                 "%s: %d failed; %s%n",
-                argument, failed, failover ? counts : onDevices + "; packs: " + onPacks);
+                argument,
+                failed,
+                failover
+                        ? counts
+                        : onDevices + "; packs: " + onPacks + "; snapshots: " + onSnapshots);
         return failed;
     }
 
@@ -71,6 +84,7 @@ public final class Simulate {
         var result = mutant.run(seed, alone);
         onDevices.add(result.counts());
         onPacks.add(result.packCounts());
+        onSnapshots.add(result.snapshotCounts());
         if (alone || result.violation() != null) {
             out.printf("seed %d: %s%n", seed, mutant.options(seed));
             out.printf(

@@ -1,0 +1,62 @@
+package org.keelfs.metadata.snapshot;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Test;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.metadata.command.CreateVolumeCommand;
+import org.keelfs.model.VolumeRole;
+import org.keelfs.namespace.MemberRow;
+import org.keelfs.namespace.PersonRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeOwner;
+import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
+import org.keelfs.tables.StoredTables;
+
+/** Who manages and who lists the snapshots of a private volume. */
+final class PrivateSnapshotRightsTest {
+    private final Tables tables = StoredTables.inMemory();
+
+    private PeerIdentity person(String name, int uid) {
+        tables.people().putPerson(new PersonRow(name, uid, name, 0, List.of()));
+        return new PeerIdentity(
+                Role.PERSON, PeerIdentity.nameOfPerson(name), "", 1, Set.of(), name);
+    }
+
+    private Errno refusal(PeerIdentity caller) {
+        return assertThrows(
+                        FsException.class, () -> SnapshotService.managed(tables, caller, "diary"))
+                .errno();
+    }
+
+    @Test
+    void theOwnerManagesAMemberListsAndOthersSeeNoVolume() {
+        PeerIdentity alice = person("alice", 1001);
+        PeerIdentity bob = person("bob", 1002);
+        PeerIdentity carol = person("carol", 1003);
+        var owner = new VolumeOwner("alice", "alice", "keys", 0, new byte[0]);
+        int id =
+                new CreateVolumeCommand("diary", 1 << 20, 1, new byte[0], 1001, 1001, 1, owner)
+                        .apply(tables)
+                        .id();
+        for (String name : List.of("alice", "bob")) {
+            tables.people()
+                    .putMember(
+                            id,
+                            new MemberRow(name, name, VolumeRole.WRITER, new byte[1], new byte[0]));
+        }
+        tables.people().putRole("carol", "diary", VolumeRole.ROOT);
+
+        assertEquals(id, SnapshotService.managed(tables, alice, "diary").id());
+        assertEquals(id, SnapshotService.visible(tables, bob, "diary").id());
+        assertEquals(Errno.EPERM, refusal(bob));
+        assertEquals(Errno.ENOENT, refusal(carol));
+        assertEquals(
+                Errno.ENOENT, refusal(new PeerIdentity(Role.CLIENT, "host", "", 1, Set.of(), "")));
+    }
+}
