@@ -440,6 +440,9 @@ final class Dispatch {
     private int readdir(Exchange x, Call call, boolean plus) {
         int room = Math.min(x.intAt(ReadIn.BYTES), x.replyRoom());
         var packer = new DirectoryPacker(x.reply(), Exchange.BODY_AT, room, plus, mayKeepNames);
+        if (x.inode().equals(InodeId.ROOT) && x.longAt(ReadIn.OFFSET) == 0) {
+            HiddenName.listForKernel(fs, call, x.intAt(ReadIn.FLAGS), packer);
+        }
         fs.readDirectory(
                 call, x.inode(), x.longAt(ReadIn.FH), x.longAt(ReadIn.OFFSET), plus, packer);
         return packer.length();

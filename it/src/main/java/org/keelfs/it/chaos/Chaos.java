@@ -25,7 +25,7 @@ import picocli.CommandLine.TypeConversionException;
             "Starts a cluster of its own with 5 storage nodes in 3 racks and 2 mounts in a temporary"
                     + " directory. Programs on both mounts change and compare the same files, and fio,"
                     + " git, sqlite and a log check themselves."
-                    + " A packer packs their files. Meanwhile the faults below happen in"
+                    + " A packer packs their files, and snapshots are taken, checked and deleted. Meanwhile the faults below happen in"
                     + " random order. Each chunk keeps a majority of its replicas. At the end keelfs"
                     + " fsck finds nothing, all metadata servers have equal tables,"
                     + " and all files are checked through a fresh mount.",

@@ -30,6 +30,7 @@ final class ChaosRun {
     private final Path directory;
     private final FilesWorkload files;
     private final PackWorkload packer = new PackWorkload();
+    private final SnapshotWorkload snapshots;
     private final List<ChaosWorkload> workloads;
     private final ChaosWorkers workers = new ChaosWorkers();
     private final Thread main = Thread.currentThread();
@@ -45,6 +46,7 @@ final class ChaosRun {
         // The processes of the cluster are found by the real paths of their configuration files.
         this.directory = Files.createTempDirectory("keelfs-chaos.").toRealPath();
         this.files = new FilesWorkload(directory);
+        this.snapshots = new SnapshotWorkload(directory);
         this.workloads =
                 List.of(
                         files,
@@ -52,7 +54,8 @@ final class ChaosRun {
                         new GitWorkload(),
                         new SqliteWorkload(),
                         new LogWorkload(),
-                        packer);
+                        packer,
+                        snapshots);
     }
 
     /** Returns whether nothing was lost and no call failed. */
@@ -131,6 +134,8 @@ final class ChaosRun {
             var worker = new ChaosWorker(cluster, workload, fresh, options.seed);
             workload.check(worker, workers.rounds(workload));
         }
+        // The snapshots are deleted now.
+        steps.checkWithFsck();
         if (options.metadata > 1) {
             cluster.servers().assertEqualTables();
         }
@@ -174,6 +179,8 @@ final class ChaosRun {
         for (ChaosWorkload workload : workloads) {
             if (workload.equals(packer)) {
                 text.append(packer.figures());
+            } else if (workload.equals(snapshots)) {
+                text.append(snapshots.figures());
             } else if (!workload.equals(files)) {
                 int rounds = workers.rounds(workload).stream().mapToInt(Integer::intValue).sum();
                 text.append("%s has checked itself %d times.\n".formatted(workload.name(), rounds));

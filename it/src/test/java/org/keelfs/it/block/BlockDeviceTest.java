@@ -12,7 +12,9 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -43,6 +45,7 @@ import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.StoreDamage;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** Block devices of two hosts, beside a mount. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -195,6 +198,62 @@ final class BlockDeviceTest {
             writer.get();
         } finally {
             stops.set(true);
+        }
+    }
+
+    /** Two hosts count in turn through the chunks. They have no lease that orders their writes. */
+    @Test
+    void aSnapshotOfTheVolumeHasOneCutOfASharedDevice() throws Exception {
+        int chunks = 3;
+        a.devices().create("counted", chunks * CHUNK, true);
+        var last = new AtomicLong();
+        var stops = new AtomicBoolean();
+        Map<SnapshotValue, Long> acknowledged = new LinkedHashMap<>();
+        try (Attachment one = a.devices().attach("counted", false);
+                Attachment other = b.devices().attach("counted", false)) {
+            Future<?> writer =
+                    threads.submit(
+                            () -> {
+                                for (long value = 1; !stops.get(); last.set(value++)) {
+                                    long sector = value % chunks * CHUNK_SECTORS;
+                                    write((value % 2 == 0 ? one : other).device(), sector, value);
+                                    assertEquals(
+                                            value,
+                                            read((value % 2 == 0 ? other : one).device(), sector));
+                                }
+                            });
+            for (int round = 0; round <= 3; round++) {
+                long before = last.get() + 2 * chunks;
+                Cluster.await(SHELL, "writes", () -> writer.isDone() || last.get() >= before);
+                if (round < 3) {
+                    acknowledged.put(b.snapshots().create("counted" + round).getSnapshot(), before);
+                }
+            }
+            stops.set(true);
+            writer.get();
+            acknowledged.forEach(
+                    (snapshot, before) -> {
+                        String image =
+                                "../.snapshots/" + snapshot.getName() + "/block-devices/counted";
+                        var values =
+                                LongStream.range(0, chunks)
+                                        .map(i -> inMount(image, i * CHUNK_SECTORS))
+                                        .summaryStatistics();
+                        assertTrue(
+                                values.getMax() >= before && values.getMax() < last.get(),
+                                values + " of " + last);
+                        assertEquals(
+                                chunks - 1, values.getMax() - values.getMin(), values.toString());
+                    });
+            // cp(1) skips what looks like a hole.
+            cluster.shell(
+                            "old=.snapshots/counted0/block-devices/counted; cp $old '%1$s'; cmp -n 4096 $old '%1$s'; rm '%1$s'"
+                                    .formatted(directory.resolve("image")),
+                            SHELL)
+                    .orThrow();
+        } finally {
+            stops.set(true);
+            acknowledged.keySet().forEach(b.snapshots()::delete);
         }
     }
 

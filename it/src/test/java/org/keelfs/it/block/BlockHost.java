@@ -9,6 +9,7 @@ import org.keelfs.client.api.Call;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.model.Caller;
@@ -68,5 +69,9 @@ final class BlockHost implements AutoCloseable {
     @Override
     public void close() {
         stack.close();
+    }
+
+    VolumeSnapshots snapshots() {
+        return stack.snapshots();
     }
 }

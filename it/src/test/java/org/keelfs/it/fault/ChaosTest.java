@@ -80,6 +80,7 @@ final class ChaosTest {
                         .orThrow();
         assertTrue(said.contains("Nothing is lost after "), said);
         assertTrue(said.matches("(?s).*The packer has packed [1-9].*"), said);
+        assertTrue(said.matches("(?s).*has taken, checked and deleted [1-9].*"), said);
         assertTrue(said.matches("(?s).* after [1-9]\\d* faults: [1-9]\\d* files .*"), said);
         for (String workload : List.of("fio", "git", "sqlite", "log")) {
             assertTrue(said.matches("(?s).*\n" + workload + " has checked itself [1-9].*"), said);

@@ -38,6 +38,8 @@ import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.MetadataServers;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
+import org.keelfs.it.snapshot.SnapshotHost;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
  * Three metadata servers with the default settings fail while programs work on two mounts. All
@@ -189,6 +191,42 @@ final class FailoverTest {
             cluster.kill9(behind);
         }
         cluster.up();
+        servers.assertEqualTables();
+    }
+
+    /** The paused mount holds up the creation. The deletion has to move rows for some seconds. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void theNextLeaderCreatesOneSnapshotAndDeletesAnother() throws Exception {
+        cluster.shell("mkdir past; cd past; seq 3000 | xargs touch; seq 9999 > file", SHELL)
+                .orThrow();
+        try (var programs = SteadyPrograms.start(cluster, "snapshots");
+                var host = new SnapshotHost(cluster, "snapshots")) {
+            host.create("first");
+            SnapshotValue second = host.create("second");
+            cluster.shell("rm -r past; echo last > present", SHELL).orThrow();
+            String leader = servers.leader();
+            host.delete(second);
+            var third = new FutureTask<>(() -> host.create("third"));
+            cluster.pause("mount1");
+            try {
+                var _ = Thread.ofPlatform().daemon().start(third);
+                cluster.kill9(leader);
+            } finally {
+                cluster.resume("mount1");
+            }
+            assertEquals("third", third.get(SHELL.toSeconds(), TimeUnit.SECONDS).getName());
+            programs.finish();
+            host.awaitCount(2);
+            String look =
+                    "cd '%s/.snapshots'; ls; ls first/past | wc -l; seq 9999 | cmp - first/past/file; [ ! -e third/past ]; cat third/present";
+            assertEquals(
+                    "first\nthird\n3001\nlast\n",
+                    cluster.shell(look.formatted(cluster.mount(3)), SHELL).orThrow());
+            servers.start(leader);
+            SnapshotHost.assertNoDamage(cluster);
+            host.deleteAll();
+        }
         servers.assertEqualTables();
     }
 

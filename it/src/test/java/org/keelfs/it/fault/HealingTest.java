@@ -88,6 +88,14 @@ final class HealingTest {
                         """,
                         SHELL)
                 .orThrow();
+        // Only the snapshot has the chunks of these files.
+        cluster.shell("mkdir old; for i in $(seq 10); do seq $i 9999 > old/f$i; done", SHELL)
+                .orThrow();
+        cluster.admin("snapshot", "create", "before").orThrow();
+        cluster.shell(
+                        "for i in $(seq 5); do echo new >> old/f$i; rm old/f$((i + 5)); done; sync old old/*",
+                        SHELL)
+                .orThrow();
         // Writes one chunk all the time, and sees each error.
         Background writer =
                 cluster.inBackground(
@@ -113,6 +121,11 @@ final class HealingTest {
         cluster.kill9("node3");
         String other = "cd '" + cluster.mount(2) + "'; ";
         cluster.shell(other + "sha256sum --quiet -c sums; cmp new over", SHELL).orThrow();
+        cluster.shell(
+                        other
+                                + "for i in $(seq 10); do seq $i 9999 | cmp - .snapshots/before/old/f$i; done",
+                        SHELL)
+                .orThrow();
         assertEquals("", cluster.shell(other + "seq $(cat last) | diff - log", SHELL).orThrow());
     }
 }

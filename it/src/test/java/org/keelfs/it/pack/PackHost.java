@@ -9,6 +9,7 @@ import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.pack.ChunkPlaces;
 import org.keelfs.client.pack.PackImage;
 import org.keelfs.client.pack.PackOptions;
@@ -104,5 +105,9 @@ final class PackHost implements AutoCloseable {
         image.close();
         packer.close();
         stack.close();
+    }
+
+    VolumeSnapshots snapshots() {
+        return stack.snapshots();
     }
 }

@@ -22,6 +22,7 @@ import org.keelfs.client.pack.PackResult.Fate;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /** Programs on a mount use packed files, and compare them with twins on the local disk. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
@@ -128,6 +129,28 @@ final class PackedFileTest {
         for (String name : List.of("clone", "equal", "later", "last")) {
             assertSame(name);
         }
+    }
+
+    @Test
+    void snapshotsKeepAFileThatIsPackedWrittenAndRemoved() {
+        create("past", 1);
+        sh("cp $TWINS/past $TWINS/past.0");
+        SnapshotValue replicas = host.snapshots().create("replicas").getSnapshot();
+        assertEquals(List.of(Fate.PACKED), pack("past", LZ4));
+        SnapshotValue packed = host.snapshots().create("packed").getSnapshot();
+        both(
+                "printf over | dd of=past bs=1 seek=70000 conv=notrunc,fsync status=none; cp past past.1");
+        SnapshotValue written = host.snapshots().create("written").getSnapshot();
+        both("printf again | dd of=past bs=1 seek=90000 conv=notrunc,fsync status=none");
+        assertEquals(List.of(Fate.PACKED), pack("past", LZ4));
+        assertSame("past");
+        sh("rm past past.1; cmp $TWINS/past.0 .snapshots/packed/past");
+        host.snapshots().delete(packed);
+        sh("cmp $TWINS/past.0 .snapshots/replicas/past; cmp $TWINS/past.1 .snapshots/written/past");
+        host.snapshots().delete(replicas);
+        host.snapshots().delete(written);
+        Cluster.await(
+                SHELL, "the deletion", () -> host.snapshots().list(false).getSnapshotsCount() == 0);
     }
 
     @Test

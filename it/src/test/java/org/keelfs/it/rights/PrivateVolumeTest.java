@@ -47,6 +47,7 @@ final class PrivateVolumeTest {
             worksOnHerMount(devices);
             leavesAProgramWaiting(devices);
             keepsTheLimitsOfPosix(devices);
+            hasASnapshot(devices);
             hasAQuotaWithoutAKey(devices);
             hasSnapshots(devices);
             ByteString oldSlot = isShared(devices);
@@ -111,6 +112,21 @@ final class PrivateVolumeTest {
         cd $HOME; same text $(on alice get /$long/$long -)
         on alice block create $secret --size 1M; same $secret $(ls alice.mnt/block-devices)
         """
+                        .formatted(secret));
+    }
+
+    /** The snapshot stays, so the later search of the servers covers its rows. */
+    private void hasASnapshot(Devices devices) {
+        devices.run(
+                """
+     secret=%s; cd alice.mnt; mkdir $secret.old; echo $secret >$secret.old/$secret
+     ln -s $secret $secret.old/link; setfattr -n user.$secret -v $secret $secret.old/$secret
+     on alice snapshot create monday --volume diary; rm -r $secret.old
+     same monday $(ls .snapshots); cd .snapshots/monday/$secret.old
+     same "$(printf '%%s\\n' link $secret | sort)" "$(ls)"; same $secret $(readlink link); same $secret $(cat link)
+     same user.$secret $(getfattr $secret | grep ^user); same $secret $(getfattr --only-values -n user.$secret $secret)
+     fails Read-only env LC_ALL=C touch new
+     """
                         .formatted(secret));
     }
 

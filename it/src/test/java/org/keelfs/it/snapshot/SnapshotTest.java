@@ -10,6 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -130,6 +131,30 @@ flock -s $S/file cat $S/file; [ "$(cd $S/../.. && pwd -P)" = $PWD/.snapshots ]; 
                 Errno.EEXIST, assertThrows(FsException.class, () -> host.create("now")).errno());
         assertEquals(
                 Errno.EINVAL, assertThrows(FsException.class, () -> host.create("../x")).errno());
+    }
+
+    /** An NFS server opens files by handles, also when the kernel knows none of their names. */
+    @Test
+    void handlesOutliveTheMountButNotTheSnapshot() throws IOException {
+        try (var text = SnapshotTest.class.getResourceAsStream("/posix/handles.c")) {
+            Files.copy(Objects.requireNonNull(text), directory.resolve("handles.c"));
+        }
+        sh("gcc -O1 -o $TWINS/handles $TWINS/handles.c; mkdir -p h/sub; echo old >h/sub/file");
+        host.create("kept");
+        SnapshotValue gone = host.create("gone");
+        sh(
+                """
+     rm -r h
+     for f in kept/h/sub kept/h/sub/file . gone/h gone/h/sub/file; do $TWINS/handles save $OTHER .snapshots/$f $TWINS/handle.${f//\\//-}; done
+     """);
+        cluster.stop("mount2");
+        host.delete(gone);
+        cluster.up();
+        assertEquals(
+                "old\nfile\nkept\nESTALE\nESTALE\n",
+                sh(
+                        "for f in kept-h-sub-file kept-h-sub . gone-h gone-h-sub-file; do $TWINS/handles show $OTHER $TWINS/handle.$f; done"));
+        assertEquals("", sh("find $OTHER -maxdepth 1 -name .snapshots"));
     }
 
     @Test

@@ -174,6 +174,7 @@ public interface FuseStructs {
         int OFFSET = 8;
         int BYTES = 16;
         int READ_FLAGS = 20;
+        int FLAGS = 32;
         int READ_LOCKOWNER = 2;
     }
 

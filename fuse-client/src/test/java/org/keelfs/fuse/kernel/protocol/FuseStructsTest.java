@@ -41,7 +41,7 @@ final class FuseStructsTest {
             CreateIn fuse_create_in SIZE FLAGS MODE UMASK
             ReleaseIn fuse_release_in FH RELEASE_FLAGS LOCK_OWNER
             FlushIn fuse_flush_in FH LOCK_OWNER
-            ReadIn fuse_read_in FH OFFSET BYTES=size READ_FLAGS
+            ReadIn fuse_read_in FH OFFSET BYTES=size READ_FLAGS FLAGS
             WriteIn fuse_write_in SIZE FH OFFSET BYTES=size WRITE_FLAGS FLAGS
             WriteOut fuse_write_out SIZE BYTES=size
             FsyncIn fuse_fsync_in FH FSYNC_FLAGS

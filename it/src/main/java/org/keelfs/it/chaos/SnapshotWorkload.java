@@ -1,0 +1,169 @@
+package org.keelfs.it.chaos;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.keelfs.base.Plural;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.Shell;
+
+/**
+ * Takes, checks and deletes snapshots beside the other workloads. The first mount's thread does all
+ * rounds. A command may fail while nodes or servers do, but no read of a snapshot may.
+ */
+final class SnapshotWorkload implements ChaosWorkload {
+    /** One of these goes for each new one. Its rows are dropped, or move to the older one. */
+    private static final int KEPT_MAX = 2;
+
+    private static final List<Integer> ALLOWED =
+            List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.IN_USE, ExitCode.UNREACHABLE);
+
+    /**
+     * Checks that the snapshot $1 of round $2 is one moment, and prints the checksums of its files.
+     * The last line of the log may be a write that no fsync had covered.
+     */
+    private static final String CHECK =
+            """
+      set -euo pipefail; trap 'echo "failed: $BASH_COMMAND" >&2' ERR
+      cd "$1"; copy=$3; rm -rf "$copy"; mkdir "$copy"
+      [ $(cat snapshots/round) = "$2" ]
+      cp verified/database* "$copy"
+      [ "$(sqlite3 "$copy/database" 'pragma integrity_check; select sum(money) from account' | xargs)" = 'ok 1000' ]
+      [ ! -e verified/log ] || head -n -1 verified/log | awk '$2 != ++lines[$1] { print "a gap at " $0 >"/dev/stderr"; exit 1 }'
+      find files verified -maxdepth 1 -type f -exec cksum {} + | sort
+      """;
+
+    private record Taken(int round, String checksums) {}
+
+    private final Path copy;
+
+    /** By name, the oldest first. */
+    private final Map<String, Taken> kept = new LinkedHashMap<>();
+
+    private int takenCount;
+
+    /**
+     * @param local a directory outside of the mounts
+     */
+    SnapshotWorkload(Path local) {
+        this.copy = local.resolve("snapshot");
+    }
+
+    @Override
+    public String name() {
+        return "snapshots";
+    }
+
+    @Override
+    public String directory() {
+        return "snapshots";
+    }
+
+    /** Each command starts a JVM. */
+    @Override
+    public Duration pause() {
+        return Duration.ofSeconds(10);
+    }
+
+    /** No fault has begun, so this snapshot must succeed. */
+    @Override
+    public void prepare(ChaosWorker worker) {
+        take(worker, 0).orThrow();
+    }
+
+    @Override
+    public void round(ChaosWorker worker, int round) {
+        if (worker.mount() != 1) {
+            return;
+        }
+        requireAllowed(worker, take(worker, round));
+        if (kept.size() > KEPT_MAX) {
+            String victim = List.copyOf(kept.keySet()).get(worker.random().nextInt(KEPT_MAX));
+            compare(worker, victim);
+            kept.remove(victim);
+        }
+        // A command that has failed may have left a snapshot too.
+        for (String name : names(worker)) {
+            if (!kept.containsKey(name)) {
+                Shell.Result result = worker.keelfs(List.of("snapshot", "delete", name));
+                if (result.exitCode() != ExitCode.NOT_FOUND) {
+                    requireAllowed(worker, result);
+                }
+            }
+        }
+    }
+
+    /** The other mount reads the new snapshot, after a later change. */
+    private Shell.Result take(ChaosWorker worker, int round) {
+        String name = "round" + round;
+        mark(worker, Integer.toString(round));
+        Shell.Result result = worker.keelfs(List.of("snapshot", "create", name));
+        mark(worker, "later");
+        if (result.exitCode() == ExitCode.OK) {
+            kept.put(
+                    name,
+                    new Taken(
+                            round, checksums(worker, worker.otherPath(inSnapshots(name)), round)));
+            takenCount++;
+        }
+        return result;
+    }
+
+    private static void mark(ChaosWorker worker, String text) {
+        String write = "printf %-9s\\\\n \"$2\" | dd of=\"$1\" conv=notrunc,fsync status=none";
+        worker.call("bash", "-c", write, "mark", worker.path("round"), text);
+    }
+
+    private static void requireAllowed(ChaosWorker worker, Shell.Result result) {
+        if (!ALLOWED.contains(result.exitCode())) {
+            throw worker.failure(result.toString());
+        }
+    }
+
+    private static String inSnapshots(String name) {
+        return "../.snapshots/" + name;
+    }
+
+    private static List<String> names(ChaosWorker worker) {
+        return worker.call("ls", worker.path(inSnapshots(""))).lines().toList();
+    }
+
+    private String checksums(ChaosWorker worker, String snapshot, int round) {
+        return worker.call(
+                "bash", "-c", CHECK, "check", snapshot, Integer.toString(round), copy.toString());
+    }
+
+    private void compare(ChaosWorker worker, String name) {
+        Taken taken = Objects.requireNonNull(kept.get(name));
+        String now = checksums(worker, worker.path(inSnapshots(name)), taken.round);
+        if (!now.equals(taken.checksums)) {
+            throw worker.failure(
+                    "the snapshot %s has changed from\n%sto\n%s"
+                            .formatted(name, taken.checksums, now));
+        }
+    }
+
+    /** Also deletes all snapshots. */
+    @Override
+    public void check(ChaosWorker fresh, List<Integer> rounds) {
+        kept.keySet().forEach(name -> compare(fresh, name));
+        names(fresh).forEach(name -> fresh.keelfs(List.of("snapshot", "delete", name)).orThrow());
+        Cluster.await(
+                ChaosCluster.STEP_TIMEOUT,
+                "the end of the deletion of all snapshots",
+                () ->
+                        fresh.keelfs(List.of("snapshot", "list", "--json"))
+                                .orThrow()
+                                .matches("\\s*\\[\\s*]\\s*"));
+    }
+
+    /** A line of the summary. */
+    String figures() {
+        return "The run has taken, checked and deleted %s.\n"
+                .formatted(Plural.of(takenCount, "snapshot"));
+    }
+}
