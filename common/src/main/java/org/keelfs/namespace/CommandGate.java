@@ -9,6 +9,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.namespace.SessionPermissions.Use;
@@ -101,7 +102,7 @@ public final class CommandGate {
         if (refusal != null) {
             return CommandOutcome.failed(refusal);
         }
-        if (changesSnapshot(issued.command())) {
+        if (changesSnapshot(issued.command()) || hidesSnapshots(tables, issued.command())) {
             return CommandOutcome.failed(Errno.EROFS);
         }
         return rights.isLimited()
@@ -113,6 +114,21 @@ public final class CommandGate {
         return command instanceof CloneCommand clone
                 ? clone.target().isOld()
                 : named(command).stream().anyMatch(InodeId::isOld);
+    }
+
+    /** Whether the command gives a root directory an entry {@code .snapshots}. */
+    private static boolean hidesSnapshots(NamespaceTables tables, NamespaceCommand<?> command) {
+        BiPredicate<InodeId, Name> isReserved =
+                (parent, name) ->
+                        name.equals(Name.SNAPSHOTS)
+                                && tables.inode(parent) instanceof InodeRow row
+                                && row.parent().equals(parent);
+        return switch (command) {
+            case CreateCommand c -> isReserved.test(c.parent(), c.name());
+            case LinkCommand c -> isReserved.test(c.parent(), c.name());
+            case RenameCommand c -> isReserved.test(c.newParent(), c.newName());
+            default -> false;
+        };
     }
 
     private static <P> CommandOutcome runLimited(

@@ -18,10 +18,15 @@ import org.keelfs.model.Name;
 record EntryPath(String raw) implements Comparable<EntryPath> {
     static final EntryPath TOP = new EntryPath("");
 
+    /** Four times PATH_MAX. The {@link #steps} of such a path take 64 MiB at most. */
+    private static final int BYTES_MAX = 16 << 10;
+
     /** Reads a path from outside. Refuses each path that could leave the tree. */
     static EntryPath parse(String raw) {
         FsException.require(!raw.startsWith("/"), Errno.EINVAL, "the path is absolute");
         FsException.require(raw.indexOf(0) < 0, Errno.EINVAL, "the path has a NUL");
+        FsException.require(
+                raw.length() <= BYTES_MAX, Errno.ENAMETOOLONG, "the path has more than 16 KiB");
         var path = new StringJoiner("/");
         for (String part : raw.split("/", -1)) {
             FsException.require(!part.equals(".."), Errno.EINVAL, "the path has '..'");

@@ -164,7 +164,8 @@ final class TreeWriter implements AutoCloseable {
         InodeId parent = parentOf(path);
         Attributes old = tree.find(parent, path.name());
         if (old != null && linked != null && old.inode().equals(linked.inode())) {
-            return path.equals(entry.linkTo())
+            // Other programs write a link to itself for a file that they meet twice.
+            return kind == SourceKind.EXPORT && path.equals(entry.linkTo())
                     ? () -> attributes.apply(entry, old.inode(), false)
                     : () -> {};
         }

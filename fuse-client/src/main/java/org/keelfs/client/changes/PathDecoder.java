@@ -58,7 +58,7 @@ public final class PathDecoder {
                                         step,
                                         _ ->
                                                 plain.apply(
-                                                        new InodeId(step.getDirectory()),
+                                                        new InodeId(step.getDirectory()).live(),
                                                         Name.of(step.getName().toByteArray()))))
                 .toList();
     }

@@ -56,6 +56,18 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
         this.entries = new EntryNames(keys.master());
         this.attributeNames = NameCipher.ofAttributes(keys.master());
         this.inodeOf = inodeOf;
+        requireEncrypted(inodeOf.apply(InodeId.ROOT));
+    }
+
+    /**
+     * The names in {@code .snapshots} are plain. So the server must not give its number to another
+     * directory.
+     */
+    private static void requireEncrypted(InodeId inode) {
+        FsException.require(
+                !inode.isSnapshotDirectory(),
+                Errno.EIO,
+                "the server passes a directory off as .snapshots");
     }
 
     // ---- names ----
@@ -154,7 +166,11 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
                 FileType type,
                 long nextPosition,
                 @Nullable Entry entry) {
-            Name name = EntryNames.isOfListing(stored, nextPosition) ? stored : decrypt(stored);
+            boolean isDots = EntryNames.isOfListing(stored, nextPosition);
+            if (!isDots) {
+                requireEncrypted(inode);
+            }
+            Name name = isDots ? stored : decrypt(stored);
             return sink.add(
                     name == null ? EntryNames.substitute(nextPosition) : name,
                     inode,
@@ -171,7 +187,16 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
 
     @Override
     public Entry lookup(Call call, InodeId parent, Name name) {
-        return shown(inner.lookup(call, parent, stored(call, parent, name)));
+        Name stored = stored(call, parent, name);
+        Entry found = inner.lookup(call, parent, stored);
+        // Only ".snapshots" in the root, and "." and ".." below it, lead to that directory.
+        boolean mayLeadThere =
+                parent.isOld()
+                        ? EntryNames.isDots(name)
+                        : name.equals(Name.SNAPSHOTS) && stored.equals(name);
+        return mayLeadThere && found.attributes().inode().isSnapshotDirectory()
+                ? new Entry(found.attributes(), 0, found.attributesValidNs())
+                : shown(found);
     }
 
     @Override
@@ -244,7 +269,8 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
 
     @Override
     public AttributesAnswer getAttributes(Call call, InodeId inode) {
-        return shown(inner.getAttributes(call, inode));
+        AttributesAnswer answer = inner.getAttributes(call, inode);
+        return inode.isSnapshotDirectory() ? answer : shown(answer);
     }
 
     @Override
@@ -254,6 +280,7 @@ public final class EncryptedFileSystem extends ForwardingFileSystem {
 
     /** The size of a link is that of its plain target. */
     private static Attributes shown(Attributes a) {
+        requireEncrypted(a.inode());
         return a.type() == FileType.SYMLINK
                 ? a.withSize(
                         Math.max(0, a.size() - VolumeKeys.OVERHEAD_BYTES), a.allocatedSectors())

@@ -15,9 +15,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.api.DirectorySink;
 import org.keelfs.client.api.Entry;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.client.names.EncryptedFileSystem;
 import org.keelfs.crypto.MasterKey;
 import org.keelfs.crypto.NameCipher;
@@ -201,5 +204,57 @@ class EncryptedNamesTest {
         refused(Errno.EIO, () -> files.getXattr(CALL, file, name));
         files.removeXattr(CALL, file, name);
         assertEquals(List.of(), files.listXattrs(CALL, file));
+    }
+
+    /** The names in that directory are plain, in both directions. */
+    @Test
+    void noOtherDirectoryPassesAsThatOfTheSnapshots() {
+        InodeId snapshots = ROOT.snapshotDirectory();
+        var _ = directory(files, "docs");
+        Entry forged =
+                new Entry(server.getAttributes(CALL, ROOT).attributes().withInode(snapshots), 0, 0);
+        FileSystem lying =
+                new ForwardingFileSystem(server) {
+                    @Override
+                    public Entry lookup(Call call, InodeId parent, Name name) {
+                        return forged;
+                    }
+
+                    @Override
+                    public Entry makeDirectory(Call call, InodeId parent, Name name, int mode) {
+                        return forged;
+                    }
+
+                    @Override
+                    public AttributesAnswer getAttributes(Call call, InodeId inode) {
+                        return new AttributesAnswer(forged.attributes(), 0);
+                    }
+
+                    @Override
+                    public void readDirectory(
+                            Call call,
+                            InodeId inode,
+                            long handle,
+                            long position,
+                            boolean plus,
+                            DirectorySink sink) {
+                        inner.readDirectory(
+                                call,
+                                inode,
+                                handle,
+                                position,
+                                plus,
+                                (name, _, type, next, _) ->
+                                        sink.add(name, snapshots, type, next, null));
+                    }
+                };
+        var victim = new EncryptedFileSystem(lying, keys, inode -> inode);
+        refused(Errno.EIO, () -> victim.lookup(CALL, ROOT, Name.of("docs")));
+        refused(Errno.EIO, () -> victim.lookup(CALL, snapshots, Name.of("monday")));
+        refused(Errno.EIO, () -> directory(victim, "new"));
+        refused(Errno.EIO, () -> victim.getAttributes(CALL, ROOT));
+        refused(Errno.EIO, () -> list(victim, ROOT));
+        refused(Errno.EIO, () -> new EncryptedFileSystem(server, keys, _ -> snapshots));
+        assertEquals(snapshots, victim.lookup(CALL, ROOT, Name.SNAPSHOTS).attributes().inode());
     }
 }

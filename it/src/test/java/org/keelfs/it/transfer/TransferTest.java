@@ -140,6 +140,7 @@ final class TransferTest {
     private static byte[] tar(String... entries) throws IOException {
         var bytes = new ByteArrayOutputStream();
         try (var tar = new TarArchiveOutputStream(bytes)) {
+            tar.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
             for (String entry : entries) {
                 String[] words = entry.split(" ", -1);
                 var header = new TarArchiveEntry(words[1], (byte) entry.charAt(0), true);
@@ -409,5 +410,29 @@ final class TransferTest {
 
     private double serverCalls() {
         return StoreDamage.metric(cluster, "metadata1", "keelfs_rpc_requests_total");
+    }
+
+    /** GNU tar writes such a link, without xattrs, for a file that it is given twice. */
+    @Test
+    void aLinkToItselfChangesNoFile() throws IOException {
+        target.importStream(tar("0 outside text", "1 inside/file outside"), "self");
+        target.files.setXattr(
+                TransferHost.ROOT,
+                target.find("self/outside").inode(),
+                Name.of("user.a"),
+                new byte[1],
+                0,
+                false);
+        String before = target.describe("self/outside", true);
+        target.importStream(tar("1 file file"), "self/inside");
+        assertEquals(before, target.describe("self/outside", true));
+    }
+
+    /** The memory for the steps of a path grows with the square of its length. */
+    @Test
+    void aHugePathIsRefused() throws IOException {
+        byte[] stream = tar("0 " + ("d".repeat(200) + "/").repeat(100) + "file x", "0 last x");
+        assertThrows(CliException.class, () -> target.importStream(stream, "huge"));
+        assertEquals(List.of("", "/last"), List.copyOf(target.walk("huge").keySet()));
     }
 }
