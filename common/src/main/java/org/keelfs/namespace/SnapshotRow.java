@@ -3,7 +3,7 @@ package org.keelfs.namespace;
 /**
  * A snapshot of a volume.
  *
- * @param number 1 to {@link InodeId#SNAPSHOT_MAX}, ascending in time, never used twice in a volume
+ * @param number 1 to {@code InodeId.SNAPSHOT_MAX}, ascending in time, never used twice in a volume
  * @param name unique among the snapshots of the volume that are not being deleted
  * @param createdMs milliseconds since 1970
  * @param deleting its name and its files are gone. Older snapshots may still read its layer
