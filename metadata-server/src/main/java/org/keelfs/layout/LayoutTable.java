@@ -463,16 +463,13 @@ public final class LayoutTable<R extends ChunkRequest> {
 
     /**
      * The replica set of a chunk is about to change (R9). Requests for the chunk wait until {@link
-     * #endChange}.
+     * #endChange}. Its position stays open: the old generations of a chunk all name that position.
      *
-     * @return false when its position is closed already: try again later
+     * @return false when the chunk is changing already, or its position is closed: try again later
      */
     public boolean beginChange(ChunkRow row) {
-        boolean begins = closed.add(new ChunkPosition(row.inode(), row.index()));
-        if (begins) {
-            changing.add(row.id());
-        }
-        return begins;
+        return !closed.contains(new ChunkPosition(row.inode(), row.index()))
+                && changing.add(row.id());
     }
 
     /**
@@ -481,7 +478,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      * @return requests to be decided now
      */
     public List<R> endChange(ChunkRow row) {
-        closed.remove(new ChunkPosition(row.inode(), row.index()));
+
         changing.remove(row.id());
         return takeBehind();
     }

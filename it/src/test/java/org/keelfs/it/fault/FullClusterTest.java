@@ -155,4 +155,17 @@ final class FullClusterTest {
         cluster.up();
         assertEquals("", shell("tr -d '0-9\\n' < $B/log | head -c 10 | cat -v").orThrow());
     }
+
+    /** The first change makes a copy of the chunk, and readers need that copy from then on. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void aHoleInASharedChunkLeavesTheFileReadable() {
+        shell(
+                        "seq 3000000 > image; cp image $A/image; cp $A/image $A/clone; sync $A/image $A/clone")
+                .orThrow();
+        cluster.stop("node1");
+        startFull();
+        shell("fallocate --punch-hole -o 0 -l 4096 $A/clone").orThrow();
+        shell("cmp image $B/image; cmp -i 4096 image $B/clone").orThrow();
+    }
 }

@@ -372,6 +372,27 @@ class LayoutsTest {
         assertEquals(CHUNK.value(), replies.getFirst().getLayouts(0).getChunk());
     }
 
+    /** All generations that snapshots keep of a chunk name one position. */
+    @Test
+    void oldGenerationsOfAChunkAreHealedTogetherAndHoldNoProgramUp() {
+        log.isLate = false;
+        ChunkRow live = log.read(tables -> tables.chunk(CHUNK));
+        for (long id = 101; id <= 102; id++) {
+            ChunkRow old =
+                    ChunkRow.created(
+                            new ChunkId(id),
+                            live.inode(),
+                            live.index(),
+                            1,
+                            live.wrappedKey(),
+                            live.replicas(),
+                            0);
+            assertTrue(layouts.beginChange(old));
+            assertFalse(layouts.beginChange(old));
+        }
+        assertEquals(CHUNK.value(), ask(A).getFirst().getLayouts(0).getChunk());
+    }
+
     private long epoch() {
         return log.read(tables -> tables.chunk(CHUNK)).epoch();
     }

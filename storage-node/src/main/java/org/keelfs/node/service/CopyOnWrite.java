@@ -113,7 +113,7 @@ public final class CopyOnWrite {
             while (!store.commit().hasRoom(RECORD_BYTES_MAX)) {
                 store.commit().awaitDurable(store.commit().appendedPosition());
             }
-            boolean space = store.hasSpace(RECORD_BYTES_MAX);
+            boolean space = store.hasSpaceToShare(RECORD_BYTES_MAX);
             return index.families()
                     .withLocks(origin.chunk(), chunk, () -> share(chunk, origin, space));
         } catch (StoreFailedException e) {

@@ -211,6 +211,15 @@ public final class SectorStore implements AutoCloseable {
         return freeBytes() > bytes;
     }
 
+    /**
+     * Whether a SHARE of this size may be stored. It may use the reserve, except for the room of
+     * compaction: nobody can read a copy before its SHARE.
+     */
+    public boolean hasSpaceToShare(long bytes) {
+        long kept = Math.min(options.reserveBytes() / 2, 2L * options.segmentBytes());
+        return hasSpace(bytes) || fullAtBytes - commit.appendedBytes() - kept > bytes;
+    }
+
     /** Bytes that can still be stored. */
     public long freeBytes() {
         return Math.max(0, fullAtBytes - commit.appendedBytes() - options.reserveBytes());
