@@ -87,8 +87,8 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** Requests for a closed position, or for a chunk whose set is about to change. */
     private List<R> behind = new ArrayList<>();
 
-    /** Volumes of which a snapshot is being made. Their requests wait. */
-    private final Set<Integer> held = new LinkedHashSet<>();
+    /** The volume of each snapshot that is being made or deleted. Their requests wait. */
+    private final List<Integer> held = new ArrayList<>();
 
     /** Sessions that may have a writer's layout, since their last YIELD. */
     private final Set<SessionId> writers = new LinkedHashSet<>();
@@ -483,19 +483,22 @@ public final class LayoutTable<R extends ChunkRequest> {
         return takeBehind();
     }
 
-    /** A snapshot of the volume is being made. Its requests wait until {@link #release}. */
+    /**
+     * A snapshot of the volume is being made or deleted. Its requests wait until each hold has its
+     * {@link #release}.
+     */
     public void hold(int volume) {
         held.add(volume);
     }
 
     /**
-     * The snapshot is recorded, or has failed.
+     * The record of the snapshot is durable, or has failed.
      *
      * @param yielded sessions that have answered YIELD during the hold
      * @return requests to be decided now
      */
     public List<R> release(int volume, Collection<SessionId> yielded) {
-        held.remove(volume);
+        held.remove(Integer.valueOf(volume));
         yielded.forEach(writers::remove);
         return takeBehind();
     }

@@ -321,7 +321,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         new QuotaLists(base.log(), readers).addTo(routes);
         startTicks(base, watches::tick);
         new ChangeService(base.log(), watches, readers).addTo(routes);
-        var deletions = new SnapshotDeletions(context);
+        var deletions = new SnapshotDeletions(context, maker);
         var scheduler =
                 new SnapshotScheduler(context, maker, deletions, audit, marks::hasHeardMost);
         startTicks(base, deletions::tick, scheduler::tick);

@@ -485,4 +485,25 @@ final class SnapshotServiceTest {
                                 "it could get WRITE during the hold, and use its layout"),
                 () -> assertFalse(later.getWritable(), "a layout under READ changes the snapshot"));
     }
+
+    /**
+     * A writer could go on in its old epoch, and a power cut would bring the snapshot back with
+     * these bytes.
+     */
+    @Test
+    void layoutsWaitUntilADeletionIsDurable() throws Exception {
+        HeldLog log = server.restartWithHeldLog();
+        admin = server.connect("admin", Role.ADMIN);
+        var writer = server.mount("writer");
+        long file = writer.create(writer.root, "f").getInode().getInode();
+        int number = snapshot("s");
+        log.hold();
+        var deleted = CompletableFuture.supplyAsync(() -> delete(admin, number));
+        await().until(log::holdsARecord);
+        var held = layout(writer, file, LayoutWant.newBuilder());
+        assertThrows(TimeoutException.class, () -> held.get(200, TimeUnit.MILLISECONDS));
+        log.release();
+        assertEquals(0, deleted.get());
+        assertTrue(held.get().getAbsent());
+    }
 }

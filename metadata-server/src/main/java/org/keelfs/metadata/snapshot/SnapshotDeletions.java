@@ -24,6 +24,7 @@ public final class SnapshotDeletions {
 
     private final ServiceContext context;
     private final MetadataLog log;
+    private final SnapshotMaker maker;
 
     /** The volumes take turns. */
     private final Deque<Integer> volumes = new ArrayDeque<>();
@@ -62,7 +63,8 @@ public final class SnapshotDeletions {
         }
     }
 
-    public SnapshotDeletions(ServiceContext context) {
+    public SnapshotDeletions(ServiceContext context, SnapshotMaker maker) {
+        this.maker = maker;
         this.context = context;
         this.log = context.log();
         log.read(tables -> tables.snapshots().all()).stream()
@@ -77,8 +79,10 @@ public final class SnapshotDeletions {
      * snapshot is gone already.
      */
     public CompletableFuture<Optional<SnapshotRow>> delete(int volume, int number) {
+        // No writer may use a chunk in its old epoch while a power cut can bring the snapshot back.
         var deleted =
-                log.submitSynced(
+                maker.submitHeld(
+                        volume,
                         new DeleteSnapshotCommand(
                                 volume, number, context.clock().wallNs() / 1_000_000));
         enqueue(volume);

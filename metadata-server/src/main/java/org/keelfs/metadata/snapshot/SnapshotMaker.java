@@ -162,6 +162,14 @@ public final class SnapshotMaker {
                 .whenCompleteAsync((_, _) -> layouts.release(volume, yielded), context.executor());
     }
 
+    /** Submits a record, and holds back the layouts of a volume until the record is durable. */
+    <T> CompletableFuture<T> submitHeld(int volume, MetadataCommand<T> command) {
+        layouts.table().hold(volume);
+        return log.submitSynced(command)
+                .whenCompleteAsync(
+                        (_, _) -> layouts.release(volume, List.of()), context.executor());
+    }
+
     /** Completes when all steps have ended. */
     private CompletableFuture<Void> forEachWriter(
             int volume, Function<Session, CompletableFuture<?>> step) {
