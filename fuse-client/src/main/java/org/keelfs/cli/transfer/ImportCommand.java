@@ -4,11 +4,16 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.concurrent.Callable;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.mount.VolumeFiles;
+import org.keelfs.cli.mount.VolumePath;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.model.Name;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -47,6 +52,7 @@ public final class ImportCommand implements Callable<Integer> {
             throw new CliException(
                     ExitCode.USAGE, "name a directory or a tar file, or pipe a tar stream in");
         }
+        requireTargetInVolume();
         Path path = Path.of(source);
         boolean isDirectory = !isInput && Files.isDirectory(path);
         try (InputStream in = isInput || isDirectory ? System.in : Files.newInputStream(path);
@@ -65,5 +71,23 @@ public final class ImportCommand implements Callable<Integer> {
             }
         }
         return ExitCode.OK;
+    }
+
+    /** A path of a mount would become a chain of new directories in the volume. */
+    private void requireTargetInVolume() throws IOException {
+        List<Name> names = VolumeFiles.components(to);
+        if (names.indexOf(Name.SNAPSHOTS) == 0) {
+            throw new CliException(
+                    ExitCode.USAGE, "--to names a snapshot, and snapshots are read-only");
+        }
+        if (to.startsWith("/") && !names.isEmpty()) {
+            VolumePath local = VolumePath.parse(to);
+            if (local.mount() instanceof MountTable.VolumeMount mount) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "--to takes a path in the volume, not on a mount: give --volume %s --to %s"
+                                .formatted(mount.volume(), VolumePath.text(local.names())));
+            }
+        }
     }
 }

@@ -66,7 +66,7 @@ public final class SnapshotExport {
                         ? null
                         : volume.find(EntryPath.TOP.child(Name.SNAPSHOTS).child(Name.of(snapshot)));
         if (root == null) {
-            throw new CliException(ExitCode.NOT_FOUND, "no snapshot '" + snapshot + "'");
+            throw new CliException(ExitCode.NOT_FOUND, "there is no snapshot '" + snapshot + "'");
         }
         return root;
     }

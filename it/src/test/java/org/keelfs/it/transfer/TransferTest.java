@@ -106,6 +106,7 @@ final class TransferTest {
         run(
                 """
         bash -eu "$CHECKOUT/it/src/test/resources/org/keelfs/it/transfer/odd-tree.sh" odd
+        if k import odd --to "$PWD/first" 2>"$LOCAL/said"; then false; fi; grep -q 'give --volume main --to /first$' "$LOCAL/said"
         k import odd --to first; equal odd first; is_sparse first/holes
         tar -C odd -cSf "$LOCAL/gnu.tar" .
         tar -C odd -cSf "$LOCAL/pax.tar" --posix --acls --xattrs --xattrs-include='*' --xattrs-exclude='system.*' .
