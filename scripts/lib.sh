@@ -137,7 +137,7 @@ tools_classpath() {
         flock 9
         cd "$KEELFS_ROOT" || exit
         [ ! -s "$built/tools-classpath" ] || [ -n "$(find pom.xml ./*/pom.xml ./*/src/main -newer "$built/tools-classpath")" ] || exit 0
-        run_maven -q -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime \
+        run_maven -q -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime -DexcludeGroupIds=org.keelfs \
             -Dmdep.outputFile=target/quick/tools-classpath >&2 || die "the build failed"
         touch "$built/tools-classpath" # Maven does not rewrite a file with the same content.
     ) 9>"$KEELFS_ROOT/target/build.lock" || exit
