@@ -174,7 +174,9 @@ public class SealRound extends AskingRound<SealOutcome> {
                 && digest != null
                 && installed().size() >= openingQuorum()
                 && (!awaitsJoining() || installed().containsAll(joining))) {
-            if (grant.mode() != ChunkGrant.Mode.WRITE) {
+            // With a hint, the promise itself seals a late replica.
+            if (grant.mode() == ChunkGrant.Mode.SHARED
+                    || (grant.mode() == ChunkGrant.Mode.READ && hint == null)) {
                 installAtLateReplicas(digest, out);
             }
             finish(new SealOutcome.Sealed(grant.epoch(), installed(), digest), out);

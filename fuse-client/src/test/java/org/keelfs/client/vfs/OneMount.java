@@ -2,6 +2,8 @@ package org.keelfs.client.vfs;
 
 import java.lang.reflect.Proxy;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import org.keelfs.base.Clock;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.api.Call;
@@ -76,6 +78,9 @@ final class OneMount implements AutoCloseable {
                                 return 0;
                             } else if (type == long.class) {
                                 return method.getName().equals("storedSize") ? Long.MAX_VALUE : 0L;
+                            }
+                            if (type == NavigableMap.class) {
+                                return new TreeMap<>();
                             }
                             return type == List.class ? List.of() : null;
                         });

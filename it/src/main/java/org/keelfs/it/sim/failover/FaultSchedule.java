@@ -33,7 +33,7 @@ final class FaultSchedule {
 
     /** Rows of more than one entry: the record leaves in parts. */
     private record LargeRecord(long number) implements MetadataCommand<Boolean> {
-        private static final InodeId UNUSED = new InodeId(1L << 47);
+        private static final InodeId UNUSED = new InodeId(InodeId.LIVE_MAX);
         private static final byte[] ENTRY = new byte[1 << 20];
 
         @Override
