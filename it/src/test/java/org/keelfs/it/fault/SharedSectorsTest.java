@@ -67,6 +67,12 @@ final class SharedSectorsTest {
             IntStream.rangeClosed(2, COPIES).forEach(copy -> copyAndWrite(cluster, copy));
 
             shell(cluster, "rm $A/0 $L/0");
+            // A chunk that is deleted during its move stays on the target until that node's next
+            // report.
+            Cluster.await(
+                    WAIT,
+                    "the end of the origin",
+                    () -> cluster.servers().status().getChunks() == COPIES);
             String drained = holders(cluster).getFirst();
             cluster.admin("node", "drain", drained).orThrow();
             Cluster.await(
