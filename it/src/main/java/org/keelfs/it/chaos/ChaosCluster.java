@@ -265,13 +265,20 @@ final class ChaosCluster {
                         "the cluster is not healed with " + expectedUp + " nodes up",
                         status ->
                                 hasExpectedNodes(status)
-                                        && status.replicated()
-                                        && status.packs().degraded()
-                                                        + status.packs().unreadable()
-                                                        + status.packs().crowded()
-                                                == 0
+                                        && isWhole(status)
                                         && status.sharedHostChunks() == 0
                                         && status.sharedRackChunks() == 0);
+    }
+
+    /**
+     * The loss of a rack may leave too few nodes for all fragments. The packs are readable then.
+     */
+    private boolean isWhole(ClusterReport status) {
+        return status.packs().unreadable() == 0
+                && (expectedUp < PackWorkload.FRAGMENTS
+                        ? status.missing().isEmpty()
+                        : status.replicated()
+                                && status.packs().degraded() + status.packs().crowded() == 0);
     }
 
     private boolean hasExpectedNodes(ClusterReport status) {

@@ -18,6 +18,9 @@ final class PackWorkload implements ChaosWorkload {
     private static final List<String> RUN =
             List.of("pack run / --parity 2+2 --lz4 --min-size 64K --json --dedup".split(" "));
 
+    /** Nodes that a whole pack needs. */
+    static final int FRAGMENTS = 4;
+
     private static final List<Integer> ALLOWED =
             List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.UNREACHABLE);
 
