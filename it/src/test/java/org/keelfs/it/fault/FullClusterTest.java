@@ -95,6 +95,10 @@ final class FullClusterTest {
 
     /** close(2) has answered 0, so no call can report a loss any more. */
     private void fillAfterClose(String name) {
+        // For some seconds after the lack of space in the last test, close(2) would wait for the
+        // node.
+        cluster.stop("mount1");
+        cluster.up();
         shell(
                         "mkdir $A/$d; for f in old 1 2; do seq 9 > $A/$d/$f; done; sync $A/$d/*"
                                 .replace("$d", name))
