@@ -32,7 +32,7 @@ import org.keelfs.wire.proto.PeopleProto.PeopleAction;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotReply;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotRequest;
 
-/** Who may ask what has changed, and what a watcher is told. */
+/** The rights for diff and watch, and the events that a watcher gets. */
 final class ChangeServiceTest {
     @TempDir Path directory;
     private final WatchRequest.Builder place = WatchRequest.newBuilder().setVolume("main");

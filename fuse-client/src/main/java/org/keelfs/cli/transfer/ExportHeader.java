@@ -9,9 +9,9 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 
 /**
- * What an export says besides its entries: its snapshot, and with {@code --since} the older
- * snapshot and the names that have moved or gone. The lines travel as comments of global headers,
- * in front of the first entry. Used by one thread.
+ * The header of an export: its snapshot, and with {@code --since} the older snapshot and the names
+ * that have moved or gone. The lines travel as comments of global headers, in front of the first
+ * entry. Used by one thread.
  */
 final class ExportHeader {
     /** The last comment of an export that has left entries out. */

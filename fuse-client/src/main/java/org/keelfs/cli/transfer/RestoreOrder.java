@@ -4,7 +4,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 
 /**
- * What a restore brings back, and what it may destroy for that.
+ * The source and the target of a restore, and its rights to overwrite and remove.
  *
  * @param path in the snapshot
  * @param to in the live volume

@@ -18,7 +18,7 @@ import org.keelfs.security.tls.PeerIdentity;
 import org.keelfs.security.tls.Role;
 import org.keelfs.tables.StoredTables;
 
-/** Who manages and who lists the snapshots of a private volume. */
+/** The rights to manage and to list the snapshots of a private volume. */
 final class PrivateSnapshotRightsTest {
     private final Tables tables = StoredTables.inMemory();
 
