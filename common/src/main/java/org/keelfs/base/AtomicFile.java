@@ -8,10 +8,13 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.HexFormat;
 import java.util.Set;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** Writes files that have the old or the new content, whenever the host stops. */
 public final class AtomicFile {
+
     private AtomicFile() {}
 
     /**
@@ -20,8 +23,20 @@ public final class AtomicFile {
      * @param permissions as ls(1) shows them, for example {@code rw-------}
      */
     public static void write(Path file, byte[] content, String permissions) throws IOException {
-        Path beside = file.resolveSibling(file.getFileName() + ".new");
-        Files.deleteIfExists(beside);
+        // Each writer has a name of its own. Otherwise one could rename the unfinished file of
+        // another.
+        String own = HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
+        Path beside = file.resolveSibling(file.getFileName() + "." + own + ".new");
+        try {
+            create(beside, content, permissions);
+            Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
+        } finally {
+            Files.deleteIfExists(beside);
+        }
+        fsync(file.toAbsolutePath().resolveSibling(""));
+    }
+
+    private static void create(Path beside, byte[] content, String permissions) throws IOException {
         // One open: the owner of the directory may put a symbolic link in the place of the file.
         try (var channel =
                 FileChannel.open(
@@ -34,8 +49,6 @@ public final class AtomicFile {
             }
             channel.force(true);
         }
-        Files.move(beside, file, StandardCopyOption.ATOMIC_MOVE);
-        fsync(file.toAbsolutePath().resolveSibling(""));
     }
 
     /** Makes the content of a file durable, or the names in a directory. */
@@ -43,5 +56,10 @@ public final class AtomicFile {
         try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
             channel.force(true);
         }
+    }
+
+    /** Whether this file is being written, or was left by a writer that was killed. */
+    public static boolean isUnfinished(Path file) {
+        return file.toString().matches(".*\\.\\p{XDigit}{16}\\.new");
     }
 }

@@ -22,9 +22,6 @@ final class StoredMembers {
 
     private static final int PORT_MAX = 65_535;
 
-    /** Processes with one certificate write at the same moment, and disturb each other. */
-    private static final int ATTEMPTS = 3;
-
     /** A command waits this long at its end for a write. */
     private static final long FINISH_MS = 2_000;
 
@@ -85,17 +82,14 @@ final class StoredMembers {
 
     /** Returns whether the file has this list now. */
     private boolean write(List<MetadataMember> next) {
-        for (int attempt = 1; !read().equals(next); attempt++) {
-            try {
+        try {
+            if (!read().equals(next)) {
                 MemberList.write(file, next);
-                break;
-            } catch (IOException e) {
-                if (attempt == ATTEMPTS) {
-                    LOG.warn("The list of metadata servers cannot be stored: {}", e.toString());
-                    return false;
-                }
             }
+            return true;
+        } catch (IOException e) {
+            LOG.warn("The list of metadata servers cannot be stored: {}", e.toString());
+            return false;
         }
-        return true;
     }
 }

@@ -116,7 +116,8 @@ public record LoginFiles(Path directory) {
             return List.of();
         }
         try (Stream<Path> files = Files.list(secrets())) {
-            return files.map(
+            return files.filter(file -> !AtomicFile.isUnfinished(file))
+                    .map(
                             file ->
                                     URLDecoder.decode(
                                             String.valueOf(file.getFileName()),
