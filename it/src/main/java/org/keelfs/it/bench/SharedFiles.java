@@ -35,13 +35,9 @@ final class SharedFiles {
     private final Path here;
     private final Path there;
 
-    /**
-     * @param first a directory
-     * @param second the same directory in another mount
-     */
-    SharedFiles(Path first, Path second) {
-        this.here = first.resolve("shared");
-        this.there = second.resolve("shared");
+    SharedFiles(BenchTarget target) {
+        this.here = target.here().resolve("shared");
+        this.there = target.there().resolve("shared");
     }
 
     private byte[] make() throws IOException {
@@ -65,12 +61,13 @@ final class SharedFiles {
         return files;
     }
 
-    /**
-     * @param pause between writing and reading
-     */
-    double read(Duration pause) throws IOException {
+    /** Writes the files. The measurement reads them at the other mount. */
+    BenchLine.Measurement prepareRead() throws IOException {
         byte[] content = make();
-        pause(pause);
+        return () -> read(content);
+    }
+
+    private double read(byte[] content) throws IOException {
         boolean right = true;
         long start = System.nanoTime();
         for (Path file : files(there)) {
@@ -90,7 +87,7 @@ final class SharedFiles {
     double live(int rounds) throws IOException {
         boolean right = true;
         for (int i = 0; i < rounds; i++) {
-            right &= !Double.isNaN(read(Duration.ZERO));
+            right &= !Double.isNaN(read(make()));
             DirectoryBench.removeAll(there);
         }
         return right ? rounds * DIRECTORIES * FILES : Double.NaN;
@@ -170,15 +167,16 @@ final class SharedFiles {
         return right ? rate : Double.NaN;
     }
 
-    /** Both mounts append to one log as fast as they can. */
-    double appendAtOnce() throws IOException {
+    /** Both mounts append to one log as fast as they can, at most until the deadline. */
+    double appendAtOnce(long untilNs) throws IOException {
         Path log = newLog();
         long start = System.nanoTime();
-        var other = CompletableFuture.runAsync(() -> appendLines(there.resolve(log.getFileName())));
-        appendLines(log);
-        other.join();
-        double rate = rate(2 * LINES, start, true);
-        return Files.readAllLines(log).size() == 2 * LINES ? rate : Double.NaN;
+        var other =
+                CompletableFuture.supplyAsync(
+                        () -> appendLines(there.resolve(log.getFileName()), untilNs));
+        int lines = appendLines(log, untilNs) + other.join();
+        double rate = rate(lines, start, true);
+        return Files.readAllLines(log).size() == lines ? rate : Double.NaN;
     }
 
     /** A new name each time: some systems show a removed file for a while. */
@@ -186,11 +184,13 @@ final class SharedFiles {
         return Files.createTempFile(Files.createDirectories(here), "log", "");
     }
 
-    private static void appendLines(Path log) {
+    private static int appendLines(Path log, long untilNs) {
         try (var out = appending(log)) {
-            for (int i = 0; i < LINES; i++) {
-                out.write(StandardCharsets.US_ASCII.encode(i + "\n"));
+            int lines = 0;
+            for (; lines < LINES && untilNs - System.nanoTime() > 0; lines++) {
+                out.write(StandardCharsets.US_ASCII.encode(lines + "\n"));
             }
+            return lines;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -1,0 +1,113 @@
+package org.keelfs.it.bench;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletionException;
+import java.util.stream.IntStream;
+
+/**
+ * The rates of one line, for each target and round. Every target gets the same warm-up.
+ *
+ * @param cold the first rate of each target, from its warm-up; empty without a warm-up
+ */
+record BenchRounds(Map<String, Double> cold, Map<String, List<Double>> rates) {
+    static BenchRounds measure(
+            BenchLine line, List<BenchTarget> targets, Duration warmUp, int rounds) {
+        Map<String, Double> cold = new HashMap<>();
+        // A pause is longer than a useful warm-up, so all targets share one round instead.
+        if (warmUp.isPositive() && line.pause().isPositive()) {
+            cold.putAll(round(line, targets));
+        } else {
+            for (BenchTarget target : targets) {
+                repeatFor(warmUp, () -> round(line, List.of(target)).forEach(cold::putIfAbsent));
+            }
+        }
+        Map<String, List<Double>> rates = new LinkedHashMap<>();
+        targets.forEach(target -> rates.put(target.label(), new ArrayList<>()));
+        var order = new ArrayList<>(targets);
+        for (int i = 0; i < rounds; i++) {
+            Map<String, Double> round = round(line, order);
+            rates.forEach((label, values) -> values.add(round.getOrDefault(label, Double.NaN)));
+            // The late work of one system slows down the next one. So the order changes.
+            Collections.rotate(order, -1);
+        }
+        return new BenchRounds(cold, rates);
+    }
+
+    /** Runs the work at least once, unless the time is zero. */
+    static void repeatFor(Duration time, Runnable work) {
+        if (time.isZero()) {
+            return;
+        }
+        long startNs = System.nanoTime();
+        do {
+            work.run();
+        } while (System.nanoTime() - startNs < time.toNanos());
+    }
+
+    private static Map<String, Double> round(BenchLine line, List<BenchTarget> order) {
+        Map<BenchTarget, BenchLine.Measurement> prepared = new LinkedHashMap<>();
+        for (BenchTarget target : order) {
+            try {
+                prepared.put(target, line.preparation().prepare(target));
+            } catch (IOException | UncheckedIOException e) {
+                prepared.put(
+                        target,
+                        () -> {
+                            throw e;
+                        });
+            }
+        }
+        SharedFiles.pause(line.pause());
+        Map<String, Double> rates = new HashMap<>();
+        prepared.forEach(
+                (target, measurement) -> rates.put(target.label(), run(line, target, measurement)));
+        return rates;
+    }
+
+    /** NaN when the file system answers with an error. The other lines still run. */
+    private static double run(
+            BenchLine line, BenchTarget target, BenchLine.Measurement measurement) {
+        try {
+            return measurement.run();
+        } catch (IOException | UncheckedIOException | CompletionException e) {
+            System.err.printf("%s failed at %s: %s%n", line.name(), target.label(), e);
+            return Double.NaN;
+        }
+    }
+
+    Map<String, Double> medians() {
+        Map<String, Double> medians = new LinkedHashMap<>();
+        rates.forEach((label, values) -> medians.put(label, DirectoryBench.median(values)));
+        return medians;
+    }
+
+    /** The median and the range of the ratios within each round. */
+    String ratio(String label, String against) {
+        List<Double> ours = Objects.requireNonNull(rates.get(label));
+        List<Double> theirs = Objects.requireNonNull(rates.get(against));
+        List<Double> ratios =
+                IntStream.range(0, ours.size())
+                        .mapToObj(i -> ours.get(i) / theirs.get(i))
+                        .sorted()
+                        .toList();
+        double median = DirectoryBench.median(ratios);
+        return Double.isNaN(median)
+                ? "wrong"
+                : String.format(
+                        Locale.ROOT,
+                        "%.2f (%.2f to %.2f)",
+                        median,
+                        ratios.getFirst(),
+                        ratios.getLast());
+    }
+}
