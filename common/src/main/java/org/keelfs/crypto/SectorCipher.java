@@ -22,11 +22,12 @@ import org.keelfs.model.Timestamp;
  * timestamp. Thread-safe. A {@link Pass} does the work and is confined to one thread.
  */
 public final class SectorCipher {
-    /* The AES-GCM of the JDK is fastest from array to array. With direct buffers it copies in small
-     * pieces. So a pass has one array for a stored sector and one for plaintext, and moves bytes by
-     * bulk copies. The content of a pass (two arrays, a Cipher, random bytes) is costly to make. A
-     * small pool keeps passes; a thread local would not help, because virtual threads are many and
-     * short.
+    /*
+     * BoringSSL works from one direct buffer to another without a copy. It wants the tag right
+     * behind the ciphertext. Bytes on the heap go through a direct buffer of the pass.
+     *
+     * The content of a pass (buffers, a Cipher, random bytes) is costly to make. A small pool keeps
+     * passes; a thread local would not help, because virtual threads are many and short.
      */
 
     /**
@@ -49,9 +50,7 @@ public final class SectorCipher {
      */
     public static final class Pass implements AutoCloseable {
         private static final int SECTOR = SectorRun.SECTOR_BYTES;
-        private static final int TAG_AT = AesGcm.NONCE_BYTES;
-        private static final int CRC_AT = TAG_AT + AesGcm.TAG_BYTES;
-        private static final int TEXT_AT = Payload.ENVELOPE_BYTES;
+        private static final int NONCE_AT = SECTOR + AesGcm.TAG_BYTES;
 
         /** Nonces drawn at once. A system call for each nonce would cost as much as AES. */
         private static final int NONCES_DRAWN = 256;
@@ -62,16 +61,14 @@ public final class SectorCipher {
         private final byte[] nonces = new byte[NONCES_DRAWN * AesGcm.NONCE_BYTES];
         private int nonceAt = nonces.length;
         private final CRC32C crc = new CRC32C();
-        private final byte[] plain = new byte[SECTOR];
-
-        /** One stored sector. The JDK wants the tag behind it. */
-        private final byte[] stored = new byte[Payload.STORED_SECTOR_BYTES + AesGcm.TAG_BYTES];
+        private final ByteBuffer plain = ByteBuffer.allocateDirect(SECTOR);
+        private final ByteBuffer stored = ByteBuffer.allocateDirect(Payload.STORED_SECTOR_BYTES);
+        private final byte[] nonce = new byte[AesGcm.NONCE_BYTES];
 
         private final byte[] additional = new byte[8 + 4 + 24];
         private final ByteBuffer additionalView =
                 ByteBuffer.wrap(additional).order(ByteOrder.LITTLE_ENDIAN);
-        private final ByteBuffer storedView =
-                ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
+
         private @Nullable ChunkKey chunkKey;
         private long epoch;
 
@@ -104,33 +101,46 @@ public final class SectorCipher {
          * @param to stored sector, 4128 bytes at {@code toAt}
          */
         public void encrypt(int sector, ByteBuffer from, int fromAt, ByteBuffer to, int toAt) {
-            from.get(fromAt, plain, 0, SECTOR);
+            ByteBuffer target =
+                    to.isDirect() ? to.slice(toAt, Payload.STORED_SECTOR_BYTES) : stored.clear();
             drawNonce();
             try {
                 init(Cipher.ENCRYPT_MODE, sector, Objects.requireNonNull(chunkKey).newest());
-                cipher.doFinal(plain, 0, SECTOR, stored, TEXT_AT);
+                cipher.doFinal(direct(from, fromAt, SECTOR, plain), target);
             } catch (GeneralSecurityException e) {
                 throw new IllegalStateException("AES-GCM failed to encrypt a sector", e);
             }
-            System.arraycopy(stored, TEXT_AT + SECTOR, stored, TAG_AT, AesGcm.TAG_BYTES);
-            storedView.putInt(CRC_AT, checksum());
-            to.put(toAt, stored, 0, Payload.STORED_SECTOR_BYTES);
+            target.put(NONCE_AT, nonce);
+            crc.reset();
+            crc.update(target.slice(0, Payload.CRC_AT));
+            target.order(ByteOrder.LITTLE_ENDIAN).putInt(Payload.CRC_AT, (int) crc.getValue());
+            if (!to.isDirect()) {
+                to.put(toAt, target, 0, Payload.STORED_SECTOR_BYTES);
+            }
+        }
+
+        /** The bytes from position 0 on: a view, or else a copy in {@code spare}. */
+        private static ByteBuffer direct(ByteBuffer bytes, int at, int length, ByteBuffer spare) {
+            return bytes.isDirect()
+                    ? bytes.slice(at, length)
+                    : spare.clear().put(0, bytes, at, length).limit(length);
         }
 
         /**
          * Decrypts one sector. The CRC is for nodes and not checked here: the tag covers the same
-         * bytes.
+         * bytes. After a wrong tag the target has no defined content.
          */
         public void decrypt(int sector, ByteBuffer from, int fromAt, ByteBuffer to, int toAt)
                 throws DamagedSectorException {
-            from.get(fromAt, stored, 0, Payload.STORED_SECTOR_BYTES);
-            System.arraycopy(stored, TAG_AT, stored, TEXT_AT + SECTOR, AesGcm.TAG_BYTES);
+            from.get(fromAt + NONCE_AT, nonce);
+            ByteBuffer source = direct(from, fromAt, NONCE_AT, stored);
+            ByteBuffer target = to.isDirect() ? to.slice(toAt, SECTOR) : plain;
             ChunkKey keys = Objects.requireNonNull(chunkKey);
             int likely = keys.lastRead();
-            if (!opens(sector, likely)) {
+            if (!opens(sector, likely, source, target)) {
                 // A sector does not name its generation: the tag tells it.
                 int other = keys.newest();
-                while (other >= 0 && (other == likely || !opens(sector, other))) {
+                while (other >= 0 && (other == likely || !opens(sector, other, source, target))) {
                     other--;
                 }
                 if (other < 0) {
@@ -138,13 +148,15 @@ public final class SectorCipher {
                 }
                 keys.onRead(other);
             }
-            to.put(toAt, plain, 0, SECTOR);
+            if (!to.isDirect()) {
+                to.put(toAt, target, 0, SECTOR);
+            }
         }
 
-        private boolean opens(int sector, int tried) {
+        private boolean opens(int sector, int tried, ByteBuffer source, ByteBuffer target) {
             try {
                 init(Cipher.DECRYPT_MODE, sector, tried);
-                cipher.doFinal(stored, TEXT_AT, SECTOR + AesGcm.TAG_BYTES, plain, 0);
+                cipher.doFinal(source.rewind(), target.clear());
                 return true;
             } catch (AEADBadTagException _) {
                 return false;
@@ -159,10 +171,7 @@ public final class SectorCipher {
                 generation = wanted;
             }
             additionalView.putInt(8, sector);
-            cipher.init(
-                    mode,
-                    key,
-                    new GCMParameterSpec(AesGcm.TAG_BITS, stored, 0, AesGcm.NONCE_BYTES));
+            cipher.init(mode, key, new GCMParameterSpec(AesGcm.TAG_BITS, nonce));
             cipher.updateAAD(additional);
         }
 
@@ -171,15 +180,8 @@ public final class SectorCipher {
                 random.nextBytes(nonces);
                 nonceAt = 0;
             }
-            System.arraycopy(nonces, nonceAt, stored, 0, AesGcm.NONCE_BYTES);
+            System.arraycopy(nonces, nonceAt, nonce, 0, AesGcm.NONCE_BYTES);
             nonceAt += AesGcm.NONCE_BYTES;
-        }
-
-        private int checksum() {
-            crc.reset();
-            crc.update(stored, 0, CRC_AT);
-            crc.update(stored, TEXT_AT, SECTOR);
-            return (int) crc.getValue();
         }
 
         @Override

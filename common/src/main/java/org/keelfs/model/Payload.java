@@ -6,18 +6,21 @@ package org.keelfs.model;
  *
  * <pre>
  * offset size
- *      0   12  nonce (AES-GCM)
- *     12   16  tag (AES-GCM)
- *     28    4  CRC-32C of nonce, tag and ciphertext, little endian
- *     32 4096  ciphertext
+ *      0 4096  ciphertext
+ *   4096   16  tag (AES-GCM)
+ *   4112   12  nonce (AES-GCM)
+ *   4124    4  CRC-32C of all before it, little endian
  * </pre>
  */
 public interface Payload {
-    /** Bytes in front of the ciphertext of each stored sector. */
+    /** Bytes behind the ciphertext of each stored sector. */
     int ENVELOPE_BYTES = 32;
 
     /** Bytes of one stored sector. */
     int STORED_SECTOR_BYTES = ENVELOPE_BYTES + SectorRun.SECTOR_BYTES;
+
+    /** Offset of the CRC in a stored sector. */
+    int CRC_AT = STORED_SECTOR_BYTES - Integer.BYTES;
 
     /** Length in bytes. */
     int length();

@@ -19,9 +19,9 @@ import org.keelfs.wire.proto.PackProto.PackValue;
  *
  * <pre>
  * offset size
- *      0   32  envelope of a stored sector, without nonce and tag
- *     32    4  length of the message, big endian
- *     36       FragmentLabelValue
+ *      0    4  length of the message, big endian
+ *      4       FragmentLabelValue, then zeros
+ *   4096   32  envelope of a stored sector, without nonce and tag
  * </pre>
  */
 public final class FragmentLabel {
@@ -40,8 +40,7 @@ public final class FragmentLabel {
                         .toByteArray();
         ByteBuffer stored = sector.slice(sector.position(), Payload.STORED_SECTOR_BYTES);
         MemorySegment.ofBuffer(stored).fill((byte) 0);
-        stored.putInt(Payload.ENVELOPE_BYTES, message.length)
-                .put(Payload.ENVELOPE_BYTES + Integer.BYTES, message);
+        stored.putInt(0, message.length).put(Integer.BYTES, message);
         Parity.putChecksums(stored);
     }
 
@@ -65,13 +64,12 @@ public final class FragmentLabel {
     /** The label in the stored sector at the position, or null if the sector has none. */
     public static @Nullable FragmentLabelValue read(ByteBuffer sector) {
         ByteBuffer stored = sector.slice();
-        int length = stored.getInt(Payload.ENVELOPE_BYTES);
+        int length = stored.getInt(0);
         if (length <= 0 || length > MESSAGE_BYTES_MAX) {
             return null;
         }
         try {
-            return FragmentLabelValue.parseFrom(
-                    stored.slice(Payload.ENVELOPE_BYTES + Integer.BYTES, length));
+            return FragmentLabelValue.parseFrom(stored.slice(Integer.BYTES, length));
         } catch (InvalidProtocolBufferException _) {
             return null;
         }

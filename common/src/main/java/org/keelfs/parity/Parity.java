@@ -10,14 +10,12 @@ import java.util.zip.CRC32C;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Payload;
-import org.keelfs.model.SectorRun;
 
 /**
  * Computes rows of fragments from other fragments. The code covers whole stored sectors ({@link
  * Payload}), so it needs no key. Each result then gets a checksum of its own. Thread-safe.
  */
 public final class Parity {
-    private static final int CRC_AT = 28;
 
     private Parity() {}
 
@@ -88,9 +86,8 @@ public final class Parity {
         var crc = new CRC32C();
         for (int at = 0; at < bytes.limit(); at += Payload.STORED_SECTOR_BYTES) {
             crc.reset();
-            crc.update(bytes.slice(at, CRC_AT));
-            crc.update(bytes.slice(at + Payload.ENVELOPE_BYTES, SectorRun.SECTOR_BYTES));
-            bytes.putInt(at + CRC_AT, (int) crc.getValue());
+            crc.update(bytes.slice(at, Payload.CRC_AT));
+            bytes.putInt(at + Payload.CRC_AT, (int) crc.getValue());
         }
     }
 }

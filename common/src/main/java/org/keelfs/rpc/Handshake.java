@@ -31,7 +31,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
      * Version of the protocol. Peers of another version are refused. Raise it with every change of
      * a message.
      */
-    static final int VERSION = 9;
+    static final int VERSION = 10;
 
     /** Result of the handshake. One of the two methods is called, once. */
     interface Outcome {

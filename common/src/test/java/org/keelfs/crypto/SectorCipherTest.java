@@ -79,7 +79,7 @@ class SectorCipherTest {
         for (int i = 0; i < 500; i++) {
             int at = random.nextInt(stored.length);
             int inSector = at % Payload.STORED_SECTOR_BYTES;
-            if (inSector >= 28 && inSector < 32) {
+            if (inSector >= Payload.CRC_AT) {
                 continue;
             }
             int bit = 1 << random.nextInt(8);
@@ -106,13 +106,12 @@ class SectorCipherTest {
     @Test
     void noncesDifferAndTheCrcIsTheNodes() {
         ByteBuffer view = ByteBuffer.wrap(stored).order(ByteOrder.LITTLE_ENDIAN);
-        assertNotEquals(view.slice(0, 12), view.slice(Payload.STORED_SECTOR_BYTES, 12));
+        assertNotEquals(view.slice(4112, 12), view.slice(Payload.STORED_SECTOR_BYTES + 4112, 12));
         for (int s = 0; s < RUN.count(); s++) {
             int at = s * Payload.STORED_SECTOR_BYTES;
             var crc = new CRC32C();
-            crc.update(stored, at, 28);
-            crc.update(stored, at + 32, SectorRun.SECTOR_BYTES);
-            assertEquals((int) crc.getValue(), view.getInt(at + 28));
+            crc.update(stored, at, 4124);
+            assertEquals((int) crc.getValue(), view.getInt(at + 4124));
         }
     }
 

@@ -80,7 +80,7 @@ final class ParityTest {
     @Test
     void theFirstParityIsXor() {
         List<ByteBuffer> all = encoded(ErasureCode.XOR);
-        for (int at = Payload.ENVELOPE_BYTES; at < STORED; at++) {
+        for (int at = 0; at < Payload.CRC_AT; at++) {
             assertEquals(all.get(0).get(at) ^ all.get(1).get(at), all.get(2).get(at));
         }
     }

@@ -373,7 +373,7 @@ final class ServerFuzzerTest {
             // The checksum covers everything but itself.
             var checksum = new CRC32C();
             checksum.update(new byte[Payload.STORED_SECTOR_BYTES - Integer.BYTES]);
-            sector.putInt(Payload.ENVELOPE_BYTES - Integer.BYTES, (int) checksum.getValue());
+            sector.putInt(Payload.CRC_AT, (int) checksum.getValue());
             payload.add(WrappedPayload.of(sector, () -> {}));
         }
     }

@@ -17,7 +17,7 @@ import org.keelfs.register.ValueRun;
  * fail, and a good copy can still repair it.
  */
 public final class LostSector {
-    /** In location of nonce and tag. */
+    /** In the place of the first bytes of the ciphertext. */
     private static final byte[] MARK =
             "KEELFS: THIS SECTOR IS LOST.".getBytes(StandardCharsets.US_ASCII);
 
@@ -32,7 +32,7 @@ public final class LostSector {
         return ByteBuffer.allocate(Payload.STORED_SECTOR_BYTES)
                 .order(ByteOrder.LITTLE_ENDIAN)
                 .put(MARK)
-                .putInt((int) crc.getValue())
+                .putInt(Payload.CRC_AT, (int) crc.getValue())
                 .array();
     }
 

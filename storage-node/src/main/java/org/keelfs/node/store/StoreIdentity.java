@@ -63,7 +63,7 @@ public record StoreIdentity(
     private static final int MAGIC = 0x44494c4b;
 
     /** Raise this number with every change of this file, of the log or of the index. */
-    private static final int FORMAT = 7;
+    private static final int FORMAT = 8;
 
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;

@@ -7,7 +7,6 @@ import org.keelfs.model.Payload;
 
 /** Checks the CRC-32C of stored sectors ({@link Payload}). */
 public final class StoredSectors {
-    private static final int CRC_OFFSET = 28;
 
     private StoredSectors() {}
 
@@ -24,11 +23,9 @@ public final class StoredSectors {
         for (int i = from; i < count; i++) {
             int at = base + i * Payload.STORED_SECTOR_BYTES;
             crc.reset();
-            bytes.limit(at + CRC_OFFSET).position(at);
-            crc.update(bytes);
-            bytes.limit(at + Payload.STORED_SECTOR_BYTES).position(at + Payload.ENVELOPE_BYTES);
-            crc.update(bytes);
-            if ((int) crc.getValue() != bytes.getInt(at + CRC_OFFSET)) {
+            crc.update(bytes.limit(at + Payload.CRC_AT).position(at));
+            bytes.limit(at + Payload.STORED_SECTOR_BYTES);
+            if ((int) crc.getValue() != bytes.getInt(at + Payload.CRC_AT)) {
                 return i;
             }
         }

@@ -504,7 +504,7 @@ class SectorStoreTest {
         assertEquals(
                 "the store has format "
                         + format
-                        + ", and this program reads only format 7: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only format 8: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertArrayEquals(other, files.bytes("identity"));
     }

@@ -22,10 +22,9 @@ public final class TestSectors {
         for (int i = 0; i < count; i++) {
             random.nextBytes(sector);
             var crc = new CRC32C();
-            crc.update(sector, 0, 28);
-            crc.update(sector, Payload.ENVELOPE_BYTES, sector.length - Payload.ENVELOPE_BYTES);
+            crc.update(sector, 0, Payload.CRC_AT);
             bytes.put(sector);
-            bytes.putInt((i * sector.length) + 28, (int) crc.getValue());
+            bytes.putInt((i * sector.length) + Payload.CRC_AT, (int) crc.getValue());
         }
         return WrappedPayload.of(bytes.flip(), () -> {});
     }
