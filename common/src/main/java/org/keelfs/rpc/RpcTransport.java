@@ -48,11 +48,12 @@ public final class RpcTransport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RpcTransport.class);
 
     /**
-     * Writing pauses when this many bytes wait for the socket. Two frames of 1 MiB keep it busy.
+     * Writing pauses when this many bytes wait for the socket. The socket has a buffer of its own,
+     * which the kernel sizes by rate and delay.
      */
-    private static final int WRITE_HIGH_BYTES = 2 << 20;
+    private static final int WRITE_HIGH_BYTES = PacedWriter.PIECE_BYTES;
 
-    private static final int WRITE_LOW_BYTES = 512 << 10;
+    private static final int WRITE_LOW_BYTES = WRITE_HIGH_BYTES / 2;
 
     /**
      * Arena chunks of 2 MiB (8 KiB << 8), for TLS records and short frames. Long frames have a pool
@@ -64,7 +65,7 @@ public final class RpcTransport implements AutoCloseable {
      * Memory for frames of 1 MiB that are received or processed at full speed. Further frames are
      * slower, not refused.
      */
-    private static final long RECEIVE_POOL_BYTES = 24 << 20;
+    private static final long RECEIVE_POOL_BYTES = 48 << 20;
 
     private static final int PAGE_BYTES = 8 << 10;
 
@@ -371,7 +372,8 @@ public final class RpcTransport implements AutoCloseable {
                         READ_BYTES_MAX);
         channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
         var decoder = new FrameDecoder(receivePool, budgets.unfinishedFrames());
-        channel.pipeline().addLast(decoder.activityHandler(), ssl, decoder, handshake);
+        channel.pipeline()
+                .addLast(decoder.activityHandler(), ssl, new PacedWriter(), decoder, handshake);
     }
 
     /**

@@ -81,8 +81,8 @@ import org.slf4j.LoggerFactory;
 public final class ClientStack implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientStack.class);
 
-    /** Two connections, so that the encryption of one frame does not hold up the next. */
-    private static final int NODE_CONNECTIONS = 2;
+    /** One event loop encrypts all frames of a connection. So more loops need more connections. */
+    private static final int NODE_CONNECTIONS = Math.max(2, RpcConfig.DEFAULT.eventLoops() / 2);
 
     private static final int DIRECTORIES_MAX = 20_000;
 
