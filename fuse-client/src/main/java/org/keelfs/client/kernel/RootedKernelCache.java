@@ -30,4 +30,9 @@ public record RootedKernelCache(KernelCache kernel, InodeId root) implements Ker
     public boolean isLockedByAsker(InodeId directory) {
         return kernel.isLockedByAsker(out(directory));
     }
+
+    @Override
+    public boolean mapsDirectHandles() {
+        return kernel.mapsDirectHandles();
+    }
 }

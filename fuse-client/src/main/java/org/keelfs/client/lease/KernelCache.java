@@ -41,6 +41,11 @@ public interface KernelCache {
         return false;
     }
 
+    /** Whether programs can map a handle that goes past the cache, with MAP_SHARED (Linux 6.6). */
+    default boolean mapsDirectHandles() {
+        return false;
+    }
+
     /** For adapters without a kernel cache. */
     KernelCache NONE = new KernelCache() {};
 }

@@ -14,8 +14,10 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.kernel.LatestLookups;
+import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.lease.LeaseMode;
@@ -34,6 +36,7 @@ final class OpenOperations {
     private final Pins pins;
     private final DirectoryPrefetcher ahead;
     private final LatestLookups latestLookups;
+    private final KernelCache kernel;
 
     OpenOperations(
             VfsParts parts,
@@ -41,7 +44,9 @@ final class OpenOperations {
             AttributeOperations attributeOperations,
             AccessTimes accessTimes,
             DirectoryPrefetcher ahead,
-            LatestLookups latestLookups) {
+            LatestLookups latestLookups,
+            KernelCache kernel) {
+        this.kernel = kernel;
         this.leases = parts.leases();
         this.cache = parts.cache();
         this.states = parts.states();
@@ -131,11 +136,25 @@ final class OpenOperations {
         boolean writes = OpenFlags.writes(flags);
         boolean noCache = (flags & OpenFlags.DIRECT) != 0;
         boolean past =
-                writes ? noCache || (flags & OpenFlags.APPEND) != 0 : state.pages.areWrittenPast();
+                writes
+                        ? noCache || (flags & OpenFlags.APPEND) != 0 || fillsEmptyFile(state, flags)
+                        : state.pages.areWrittenPast();
         boolean direct = contended || past;
         boolean cached = !direct && !noCache;
         state.onOpen(writes, cached);
         var handle = new FileHandle(state.inode, flags, cached, state.errors.toldBefore());
         return new Opened(handles.add(handle), !direct, direct, direct);
+    }
+
+    /**
+     * Such a handle cannot read or map its pages, so copying its bytes into them is waste. Readers
+     * that open the file meanwhile go past the cache too, and must still be able to map it.
+     */
+    private boolean fillsEmptyFile(FileState state, int flags) {
+        return (flags & OpenFlags.ACCESS_MASK) == OpenFlags.WRITE_ONLY
+                && kernel.mapsDirectHandles()
+                && !state.pages.mayExist()
+                && state.ownedOrNull() instanceof OwnedFile file
+                && file.size() == 0;
     }
 }

@@ -157,7 +157,8 @@ public final class Vfs implements FileSystem {
                         leases, cache, data, states, reader, directories, session::execute);
         var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.opens =
-                new OpenOperations(parts, handles, attributes, accessTimes, ahead, latestLookups);
+                new OpenOperations(
+                        parts, handles, attributes, accessTimes, ahead, latestLookups, kernel);
         this.closes = new CloseOperations(parts, handles, kept, freeSpace);
         this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
         this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes);

@@ -88,7 +88,7 @@ public final class KernelMount extends MountLife {
         onMounted();
         try {
             Negotiation negotiation = negotiate(device, allowed);
-            notifier.connect(device);
+            notifier.connect(device, negotiation);
             LOG.info(
                     "mounted on {}: FUSE 7.{} (kernel 7.{}), flags {}, {}",
                     dir(),

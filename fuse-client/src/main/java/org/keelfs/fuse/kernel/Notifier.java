@@ -14,6 +14,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Notify;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.OutHeader;
+import org.keelfs.fuse.kernel.protocol.InitFlag;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.slf4j.Logger;
@@ -60,6 +61,7 @@ final class Notifier implements KernelCache {
             ThreadLocal.withInitial(() -> new NativeBuffer(NativeBuffer.PAGE));
     private final NativeBuffer attributesBuffer = new NativeBuffer(NativeBuffer.PAGE);
     private volatile @Nullable Device device;
+    private volatile boolean mapsDirectHandles;
 
     /**
      * @param threads {@link #THREADS} platform threads, ended by {@link #end}
@@ -73,8 +75,14 @@ final class Notifier implements KernelCache {
     }
 
     /** Sets the connection to the kernel. */
-    void connect(Device to) {
+    void connect(Device to, Negotiation negotiation) {
+        mapsDirectHandles = negotiation.has(InitFlag.DIRECT_IO_ALLOW_MMAP);
         device = to;
+    }
+
+    @Override
+    public boolean mapsDirectHandles() {
+        return mapsDirectHandles;
     }
 
     @Override
