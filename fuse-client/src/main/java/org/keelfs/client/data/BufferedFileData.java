@@ -52,10 +52,10 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private static final long GRACE_MS = 1_000;
 
     /**
-     * Encrypted runs in flight: three times the sender's window, for replicas that are slow to take
+     * Encrypted runs in flight: twice the sender's window, for replicas that are slow to take
      * theirs.
      */
-    private static final long CIPHERTEXT_BYTES_MAX = 24L << 20;
+    private static final long CIPHERTEXT_BYTES_MAX = 56L << 20;
 
     private final ConcurrentHashMap<InodeId, FilePages> files = new ConcurrentHashMap<>();
     private final Set<FilePages> dirtyFiles = ConcurrentHashMap.newKeySet();
@@ -111,8 +111,7 @@ public final class BufferedFileData implements FileData, AutoCloseable {
 
         int aheadRuns = (int) ((config.cleanBytesMax() / 4) >> 20);
         this.fetcher = new Fetcher(parts, Math.max(1, aheadRuns));
-        this.readAhead =
-                new ReadAhead(Math.min(config.readAheadBytesMax(), config.cleanBytesMax() / 4));
+        this.readAhead = new ReadAhead(config.readAheadBytesMax(), config.cleanBytesMax() / 4);
         var sender = new RunSender(parts, room, statistics);
         this.flusher = new Flusher(parts, sender, dirtyFiles, placeable, config.dirtyAgeMs());
         this.writeBuffer = new WriteBuffer(parts, fetcher, flusher, room, config.dirtyFramesMax());

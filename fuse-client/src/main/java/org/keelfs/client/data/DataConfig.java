@@ -10,7 +10,7 @@ import org.keelfs.model.SectorRun;
  * @param dirtyBytesFirst the same until the line has shown its rate; see {@link DirtyLimit}
  * @param cleanBytesMax further bytes for clean decrypted sectors; see {@link #framesBeside}
  * @param dirtyAgeMs age at which dirty bytes are sent, so that they are durable within 5 s
- * @param readAheadBytesMax of one sequential reader
+ * @param readAheadBytesMax of one sequential reader, unless the delay of the nodes needs more
  * @param operationTimeoutMs after which an operation ends with EIO
  */
 public record DataConfig(

@@ -214,6 +214,9 @@ final class Fetcher {
         if (chunk == null) {
             return CompletableFuture.completedFuture(new Arrived(null, null, opened.pack()));
         }
+        if (op.where.run().count() == RunSplitter.RUN_SECTORS_MAX) {
+            op.file.stream.nodeRuns = chunk.readWindow();
+        }
         return io.read(chunk, op.where.run(), List.of())
                 .thenApply(v -> new Arrived(chunk, v, opened.pack()));
     }

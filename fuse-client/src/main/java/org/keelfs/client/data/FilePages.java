@@ -321,6 +321,7 @@ final class FilePages {
             dirtyBlocks.put(block.number, block);
         }
         block.dirty |= bit;
+        countBacklog(block);
         if (block.dirty == -1L && block.flushing == 0) {
             schedule.fullBlocks++;
         }
@@ -461,7 +462,16 @@ final class FilePages {
         return cleaned;
     }
 
+    private void countBacklog(PageBlock block) {
+        boolean full = block.dirty == -1L;
+        if (full != block.inBacklog) {
+            block.inBacklog = full;
+            schedule.backlogBlocks += full ? 1 : -1;
+        }
+    }
+
     private void settle(PageBlock block) {
+        countBacklog(block);
         if (block.dirty == 0 && dirtyBlocks.remove(block.number, block) && dirtyBlocks.isEmpty()) {
             dirtyFiles.remove(this);
         }

@@ -19,6 +19,9 @@ final class FlushOp {
     /** Completes when the pages know the result. */
     final CompletableFuture<@Nullable Void> done = new CompletableFuture<>();
 
+    /** {@link System#nanoTime} when the run was taken for sending. */
+    final long sinceNs = System.nanoTime();
+
     /** Set once by the sender. */
     long deadlineNs;
 

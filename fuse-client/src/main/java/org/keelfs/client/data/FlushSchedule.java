@@ -12,6 +12,12 @@ final class FlushSchedule {
     /** Completely dirty blocks since the last early flush. */
     int fullBlocks;
 
+    /** Completely dirty blocks, in flight or not. */
+    int backlogBlocks;
+
+    /** Runs in flight that keep the nodes of the last full run busy. Set without the lock. */
+    volatile int windowRuns;
+
     /** A flush in the background is under way. */
     boolean inBackground;
 

@@ -34,8 +34,9 @@ final class Flusher {
     /** Completely dirty blocks that start an early flush: 1 MiB, which is worth a round trip. */
     static final int EARLY_BLOCKS = 4;
 
-    /** Early flushes at a time. While one waits for the nodes, the next encrypts. */
-    private static final int EARLY_TASKS_MAX = 3;
+    /** Early flushes that encrypt at a time. */
+    private static final int EARLY_TASKS_MAX =
+            Math.clamp(Runtime.getRuntime().availableProcessors() / 2, 3, 8);
 
     /** Sectors of one early flush. */
     private static final int EARLY_SECTORS_MAX = 4 * RunSplitter.RUN_SECTORS_MAX;
@@ -96,24 +97,30 @@ final class Flusher {
     }
 
     private void runEarly(FilePages file) {
-        early.acquireUninterruptibly();
         try {
-            file.schedule.queuedEarly.set(false);
-            flushEarly(file);
+            List<FlushOp> ops;
+            early.acquireUninterruptibly();
+            try {
+                file.schedule.queuedEarly.set(false);
+                ops = sendEarly(file);
+            } finally {
+                early.release();
+            }
+            if (!ops.isEmpty()) {
+                note(file, sender.await(ops, deadline()));
+            }
         } catch (RuntimeException e) {
             LOG.warn("early flush of {} failed, will be repeated", file.inode, e);
-        } finally {
-            early.release();
         }
     }
 
-    private void flushEarly(FilePages file) {
+    private List<FlushOp> sendEarly(FilePages file) {
         List<FlushOp> ops;
         try (var _ = file.lock.hold()) {
             if (file.gone
                     || (file.schedule.failure != null
                             && file.schedule.retryAtNs - System.nanoTime() > 0)) {
-                return;
+                return List.of();
             }
             ops = file.collect(parts.splitter(), true, EARLY_SECTORS_MAX);
             if (file.hasFullBlock()) {
@@ -124,7 +131,7 @@ final class Flusher {
             onFullBlocks(file);
         }
         sender.send(ops, deadline());
-        note(file, sender.await(ops, deadline()));
+        return ops;
     }
 
     /** More than half of the buffer is dirty: flushes the oldest files. Never blocks. */

@@ -36,6 +36,9 @@ final class PageBlock {
     long flushing;
     long shared;
 
+    /** Whether the block counts for {@link FlushSchedule#backlogBlocks}. */
+    boolean inBacklog;
+
     /** Whether {@link CleanCache} has the block. */
     boolean queued;
 

@@ -16,7 +16,8 @@ final class ReadAhead {
     /** First window: one full run. */
     private static final int WINDOW_FIRST_SECTORS = RunSplitter.RUN_SECTORS_MAX;
 
-    private final int windowMaxSectors;
+    private final int usualSectors;
+    private final int sectorsMax;
 
     /** Guarded by the file's lock. */
     static final class Stream {
@@ -27,6 +28,9 @@ final class ReadAhead {
         private long issuedEnd;
 
         private int window;
+
+        /** Runs in flight that keep the nodes busy. Set without the lock. */
+        volatile int nodeRuns;
 
         /**
          * Position of the reader when the window last grew. The window doubles after the reader has
@@ -59,8 +63,14 @@ final class ReadAhead {
         }
     }
 
-    ReadAhead(long bytesMax) {
-        this.windowMaxSectors = (int) (bytesMax >> RunSplitter.SECTOR_SHIFT);
+    /**
+     * @param usualBytes the window grows up to this size, and further only if the nodes need more
+     *     to be busy
+     * @param bytesMax the limit in any case
+     */
+    ReadAhead(long usualBytes, long bytesMax) {
+        this.sectorsMax = (int) (bytesMax >> RunSplitter.SECTOR_SHIFT);
+        this.usualSectors = Math.min(sectorsMax, (int) (usualBytes >> RunSplitter.SECTOR_SHIFT));
     }
 
     /** A reader requests {@code [from, end)}. */
@@ -82,6 +92,11 @@ final class ReadAhead {
         if (stream.next > stream.emptyFrom) {
             stream.emptyFrom = Long.MAX_VALUE;
         }
+        int windowMaxSectors =
+                Math.clamp(
+                        (long) stream.nodeRuns * RunSplitter.RUN_SECTORS_MAX,
+                        usualSectors,
+                        sectorsMax);
         if (stream.window == 0) {
             stream.window = Math.min(windowMaxSectors, WINDOW_FIRST_SECTORS);
             stream.grownAt = stream.next;

@@ -32,10 +32,11 @@ import org.keelfs.model.Timestamp;
  */
 final class RunSender {
     /**
-     * Sectors of one file in flight. Each file has a window of its own: when its nodes are silent,
-     * others go on. {@link DataParts#ciphertexts} limits all files together.
+     * Sectors of one file in flight: a little more than the widest window to a node. Each file has
+     * a window of its own: when its nodes are silent, others go on. {@link DataParts#ciphertexts}
+     * limits all files together.
      */
-    static final int WINDOW_SECTORS = 8 * RunSplitter.RUN_SECTORS_MAX;
+    static final int WINDOW_SECTORS = 28 * RunSplitter.RUN_SECTORS_MAX;
 
     /**
      * So few sectors are sent in one frame. With more, the nodes should work while the rest is
@@ -154,6 +155,9 @@ final class RunSender {
             OpenChunk chunk = opened.chunk();
             if (chunk == null) {
                 throw new FsException(Errno.ESTALE, op.file.inode + " is deleted");
+            }
+            if (op.count() == RunSplitter.RUN_SECTORS_MAX) {
+                op.file.schedule.windowRuns = chunk.writeWindow();
             }
             Timestamp timestamp = io.nextTimestamp(chunk);
             PayloadBuffer stored = encrypt(op, chunk, timestamp);

@@ -1,8 +1,10 @@
 package org.keelfs.client.data;
 
 import java.nio.ByteBuffer;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
@@ -20,6 +22,21 @@ final class WriteBuffer {
 
     /** A writer that waits for room checks this often whether the nodes are full. */
     private static final long LOOK_AGAIN_NS = 250_000_000;
+
+    /**
+     * Runs of 1 MiB that a streaming writer may be ahead of the nodes, unless their window is
+     * wider. close(2) does not wait for these bytes, but the first reader on another host does.
+     */
+    private static final int BACKLOG_RUNS_MIN = 12;
+
+    /** Runs that are encrypted while the window is in flight. */
+    private static final int BACKLOG_SPARE_RUNS = 4;
+
+    /**
+     * After this time the nodes of a run are silent or far. Writers then get the whole buffer,
+     * within {@link DirtyLimit}.
+     */
+    private static final long BACKLOG_WAIT_NS = 1_000_000_000;
 
     /** Result of a write. */
     enum Outcome {
@@ -66,7 +83,7 @@ final class WriteBuffer {
         long end = offset + source.remaining();
         long from = RunSplitter.sectorOf(offset);
         int sectors = (int) (RunSplitter.sectorEnd(end) - from);
-        if (!enter(file, sectors, mayWait, deadlineNs)) {
+        if (!passBacklog(file, mayWait) || !enter(file, sectors, mayWait, deadlineNs)) {
             return Outcome.WOULD_WAIT;
         }
         int unused = sectors;
@@ -107,6 +124,46 @@ final class WriteBuffer {
         }
         afterPut(file);
         return Outcome.TAKEN;
+    }
+
+    /**
+     * Waits until the backlog of a streaming writer is short. Returns false if it would have to
+     * wait, and may not.
+     */
+    private static boolean passBacklog(FilePages file, boolean mayWait) {
+        long untilNs = System.nanoTime() + BACKLOG_WAIT_NS;
+        for (FlushOp oldest = oldestOfBacklog(file);
+                oldest != null;
+                oldest = oldestOfBacklog(file)) {
+            long nowNs = System.nanoTime();
+            long leftNs = Math.min(untilNs - nowNs, oldest.sinceNs + BACKLOG_WAIT_NS - nowNs);
+            if (leftNs <= 0) {
+                break;
+            }
+            if (!mayWait) {
+                return false;
+            }
+            try {
+                oldest.done.get(leftNs, TimeUnit.NANOSECONDS);
+            } catch (ExecutionException | TimeoutException _) {
+                break; // The flusher handles failures.
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new FsException(Errno.EINTR, "interrupted waiting for write-back");
+            }
+        }
+        return true;
+    }
+
+    /** Null if the backlog is short, or if nothing is in flight. */
+    private static @Nullable FlushOp oldestOfBacklog(FilePages file) {
+        try (var _ = file.lock.hold()) {
+            int runsMax = Math.max(BACKLOG_RUNS_MIN, file.schedule.windowRuns + BACKLOG_SPARE_RUNS);
+            boolean isLong =
+                    file.schedule.backlogBlocks * PageBlock.SECTORS
+                            >= runsMax * RunSplitter.RUN_SECTORS_MAX;
+            return isLong && !file.flushes.isEmpty() ? file.flushes.iterator().next() : null;
+        }
     }
 
     private boolean enter(FilePages file, int sectors, boolean mayWait, long deadlineNs) {

@@ -35,10 +35,10 @@ import org.keelfs.wire.proto.NodeProto.SignedCapability;
  */
 final class NodeLink {
     /**
-     * Frames in flight: two hide one round trip behind sending, two more a slow group commit.
-     * Operations without bytes have as many of their own, so that probes never wait for megabytes.
+     * Frames without bytes in flight. They do not count for the {@link FrameWindow}s, so that
+     * probes never wait for megabytes.
      */
-    private static final int FRAMES_IN_FLIGHT_MAX = 4;
+    private static final int SMALL_FRAMES_MAX = 4;
 
     /**
      * Frames that are sent at once even with few operations. So a single reader does not wait for
@@ -78,6 +78,12 @@ final class NodeLink {
     private int largeBytes;
 
     @GuardedBy("this")
+    private final FrameWindow reads = new FrameWindow();
+
+    @GuardedBy("this")
+    private final FrameWindow writes = new FrameWindow();
+
+    @GuardedBy("this")
     private int largeFrames;
 
     @GuardedBy("this")
@@ -107,7 +113,12 @@ final class NodeLink {
             AnswerSink sink,
             int bytes) {}
 
-    private record Frame(List<Queued> operations, boolean isLarge, long sentNs) {}
+    /**
+     * @param window null for a frame without bytes
+     * @param inFlight frames with bytes in flight when it was sent, itself included
+     */
+    private record Frame(
+            List<Queued> operations, @Nullable FrameWindow window, int inFlight, long sentNs) {}
 
     NodeLink(NodeId node, RpcClient client, QuorumConfig config) {
         this.node = node;
@@ -238,10 +249,18 @@ final class NodeLink {
     }
 
     private synchronized @Nullable Frame nextFrame() {
-        boolean isLarge = !large.isEmpty() && hasRoom(largeFrames, largeBytes, large.size());
-        if (!isLarge && (small.isEmpty() || !hasRoom(smallFrames, 0, small.size()))) {
+        boolean isLarge =
+                !large.isEmpty()
+                        && hasRoom(
+                                largeFrames,
+                                windowOf(large.getFirst()).frames(),
+                                largeBytes,
+                                large.size());
+        if (!isLarge
+                && (small.isEmpty() || !hasRoom(smallFrames, SMALL_FRAMES_MAX, 0, small.size()))) {
             return null;
         }
+        FrameWindow window = isLarge ? windowOf(large.getFirst()) : null;
         var operations = new ArrayList<Queued>();
         int _ = take(small, MessageLimits.SMALL_OPERATIONS_BYTES_MAX, operations);
         if (isLarge) {
@@ -254,7 +273,25 @@ final class NodeLink {
         if (largeFrames + smallFrames == 1) {
             waitingNs = nowNs;
         }
-        return new Frame(operations, isLarge, nowNs);
+        return new Frame(operations, window, largeFrames, nowNs);
+    }
+
+    @GuardedBy("this")
+    private FrameWindow windowOf(Queued operation) {
+        return operation.request instanceof RegisterRequest.Read
+                        || operation.request instanceof RegisterRequest.Fetch
+                ? reads
+                : writes;
+    }
+
+    /** Frames of about 1 MiB that keep this node busy with reads. */
+    synchronized int readWindow() {
+        return reads.frames();
+    }
+
+    /** The same for writes. */
+    synchronized int writeWindow() {
+        return writes.frames();
     }
 
     /** Moves operations that fit into a frame, at least one. Returns their bytes. */
@@ -275,9 +312,9 @@ final class NodeLink {
      * Whether another frame may be sent. A few small operations wait while others are in flight,
      * and then leave together. Each frame costs both sides some work, and the node a group commit.
      */
-    private static boolean hasRoom(int frames, int bytes, int operations) {
+    private static boolean hasRoom(int frames, int framesMax, int bytes, int operations) {
         boolean full = bytes >= FULL_BYTES || operations >= FULL_OPERATIONS;
-        return frames < FRAMES_FREE || (full && frames < FRAMES_IN_FLIGHT_MAX);
+        return frames < FRAMES_FREE || (full && frames < framesMax);
     }
 
     private void transmit(Frame frame) {
@@ -307,7 +344,12 @@ final class NodeLink {
             onTrouble();
         }
         synchronized (this) {
-            if (frame.isLarge) {
+            if (frame.window != null) {
+                if (reply == null) {
+                    frame.window.onCongestion();
+                } else {
+                    frame.window.onAnswer(frame.inFlight, frame.sentNs, nowNs);
+                }
                 largeFrames--;
                 narrow = nowNs - frame.sentNs > attemptMs * 1_000_000;
             } else {
@@ -340,11 +382,11 @@ final class NodeLink {
     private void answer(Frame frame, RpcReply reply) {
         List<SectorAnswer> answers;
         try {
-            answers =
-                    RegisterCodec.decodeReplies(
-                            reply.decode(SectorBatchReply.parser()),
-                            reply.payload(),
-                            frame.operations.size());
+            SectorBatchReply batch = reply.decode(SectorBatchReply.parser());
+            if (batch.getCrowded()) {
+                onCrowded();
+            }
+            answers = RegisterCodec.decodeReplies(batch, reply.payload(), frame.operations.size());
         } catch (GarbledFrameException | RuntimeException e) {
             onTrouble();
             fail(frame, e);
@@ -354,6 +396,11 @@ final class NodeLink {
             Queued operation = frame.operations.get(i);
             operation.sink.onAnswer(node, operation.request, answers.get(i), reply.payload());
         }
+    }
+
+    private synchronized void onCrowded() {
+        reads.onCongestion();
+        writes.onCongestion();
     }
 
     private void fail(Frame frame, @Nullable Throwable thrown) {

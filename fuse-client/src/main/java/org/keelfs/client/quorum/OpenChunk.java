@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -343,6 +344,26 @@ public class OpenChunk {
     /** The epoch of operations and of new timestamps. */
     public long epoch() {
         return grant.epoch();
+    }
+
+    /**
+     * Runs of 1 MiB in flight that keep the replicas busy with writes. Each replica gets all of
+     * them.
+     */
+    public int writeWindow() {
+        return links().mapToInt(NodeLink::writeWindow).max().orElseThrow();
+    }
+
+    /**
+     * The same for reads, which the replicas share. A read waits for no sync, so half of each
+     * window is enough.
+     */
+    public int readWindow() {
+        return links().mapToInt(NodeLink::readWindow).sum() / 2;
+    }
+
+    private Stream<NodeLink> links() {
+        return grant.set().nodes().stream().map(nodes()::link);
     }
 
     /** The names of the replicas' nodes. */

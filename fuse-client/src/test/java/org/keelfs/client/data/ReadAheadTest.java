@@ -11,7 +11,7 @@ import org.keelfs.client.data.ReadAhead.Window;
 class ReadAheadTest {
     private static final int RUN = RunSplitter.RUN_SECTORS_MAX;
 
-    private final ReadAhead readAhead = new ReadAhead(8L << 20);
+    private final ReadAhead readAhead = new ReadAhead(8L << 20, 24L << 20);
     private final ReadAhead.Stream stream = new ReadAhead.Stream();
 
     @Test
@@ -65,5 +65,18 @@ class ReadAheadTest {
         stream.onEmpty(2 * RUN);
         assertTrue(readAhead.onRead(stream, RUN, 2 * RUN).isEmpty());
         assertFalse(readAhead.onRead(stream, 2 * RUN, 3 * RUN).isEmpty());
+    }
+
+    @Test
+    void farNodesWidenTheWindowUpToTheLimitOfMemory() {
+        long at = 0;
+        for (int runs : new int[] {16, 36}) {
+            stream.nodeRuns = runs;
+            Window last = Window.NONE;
+            for (int i = 0; i < 100; i++, at += RUN) {
+                last = readAhead.onRead(stream, at, at + RUN);
+            }
+            assertEquals(at + Math.min(runs, 24) * (long) RUN, last.end());
+        }
     }
 }

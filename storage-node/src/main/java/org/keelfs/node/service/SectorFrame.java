@@ -10,6 +10,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.node.index.ChunkIndex;
+import org.keelfs.node.store.GroupCommit;
 import org.keelfs.node.store.SegmentLog;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.ReplicaEffects;
@@ -113,7 +114,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     }
 
     /** Reads the bytes from the log and answers. */
-    void complete(BufferPool pool) {
+    void complete(BufferPool pool, GroupCommit commit) {
         var memory = new ArrayList<PayloadBuffer>(reads.size());
         try {
             for (var plan : reads) {
@@ -122,7 +123,12 @@ final class SectorFrame implements ReplicaEffects<Integer> {
                 answer(plan.operation(), new SectorAnswer.Replied(fetched.reply()));
             }
             var reply = RegisterCodec.encodeReplies(Arrays.asList(answers));
-            request.reply(reply.message(), reply.payload());
+            boolean crowded = commit.isCrowded() || pool.bytesInUse() > pool.budgetBytes() / 2;
+            request.reply(
+                    crowded
+                            ? reply.message().toBuilder().setCrowded(true).build()
+                            : reply.message(),
+                    reply.payload());
         } catch (BudgetExceededException e) {
             request.fail(RpcStatus.BUSY, String.valueOf(e.getMessage()));
         } catch (RuntimeException e) {

@@ -356,10 +356,10 @@ public final class SectorService {
     private void finish(SectorFrame frame) {
         var commit = store.commit();
         if (frame.readBytes() == 0) {
-            commit.onDurable(frame.position(), () -> frame.complete(pool));
+            commit.onDurable(frame.position(), () -> frame.complete(pool, store.commit()));
         } else if (frame.position() <= commit.durablePosition()
                 && frame.readBytes() <= READ_INLINE_BYTES_MAX) {
-            frame.complete(pool);
+            frame.complete(pool, store.commit());
         } else {
             commit.onDurable(frame.position(), () -> handOver(frame));
         }
@@ -367,7 +367,7 @@ public final class SectorService {
 
     private void handOver(SectorFrame frame) {
         try {
-            readers.execute(() -> frame.complete(pool));
+            readers.execute(() -> frame.complete(pool, store.commit()));
         } catch (RejectedExecutionException e) {
             frame.abandon(RpcStatus.BUSY, "too many reads wait for the disk");
         }

@@ -244,6 +244,11 @@ public final class GroupCommit implements AutoCloseable {
         return now == 0 || now + moreBytes <= inFlightBytesMax;
     }
 
+    /** Whether half of the limit of bytes in flight is used. */
+    public boolean isCrowded() {
+        return inFlightBytes.get() > inFlightBytesMax / 2;
+    }
+
     /** Position of the last record appended. */
     public long appendedPosition() {
         return appended;
