@@ -47,8 +47,12 @@ jvm_flags() {
         JVM_FLAGS+=(-XX:+UseTransparentHugePages)
     fi
     case "$1" in
-        # A node spends its time in the kernel, TLS and checksums. C2 compiles none of them (docs/decisions/0060).
-        storage-node) JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=256m -XX:TieredStopAtLevel=1) ;;
+        storage-node)
+            JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=512m)
+            # C2 pays only where it has a core to spare (docs/decisions/0060). The cache of a package (KEELFS_IMAGE) is
+            # always trained with C2: a cache from a training without C2 would keep the hot methods in C1 on every host.
+            [ "$(nproc)" -ge 4 ] || [ -n "${KEELFS_IMAGE:-}" ] || JVM_FLAGS+=(-XX:TieredStopAtLevel=1)
+            ;;
         metadata-server)
             JVM_FLAGS+=(-Xms56m -Xmn16m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1)
             ;;

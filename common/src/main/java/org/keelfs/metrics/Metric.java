@@ -21,7 +21,7 @@ public enum Metric {
     BUFFER_BUDGET("keelfs_buffer_budget_bytes", "Limit of a buffer pool", "pool"),
     STORE_FSYNC(
             "keelfs_store_fsync_seconds",
-            "Latency of one group commit of the node's log: write and fsync"),
+            "Latency of one fsync of the node's log, with the write of a small batch"),
     STORE_APPENDED("keelfs_store_appended_bytes", "Bytes appended to the node's log"),
     STORE_SPACE("keelfs_store_space_bytes", "Space of the store's disk: total and free", "kind"),
     STORE_CHUNKS("keelfs_store_chunks", "Chunks that the store holds"),

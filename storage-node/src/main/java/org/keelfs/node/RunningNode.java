@@ -114,7 +114,8 @@ public final class RunningNode implements AutoCloseable {
             var files = new DiskFiles(config.dataDir(), new HolePuncher());
             var store = openStore(config, files, index, pool, onFatal);
             open.push(store);
-            var readers = worker("store-reader", config.readThreads(), WAITING_READS_MAX);
+            int cores = Runtime.getRuntime().availableProcessors();
+            var readers = worker("store-reader", config.readThreadsFor(cores), WAITING_READS_MAX);
             var verifier = new CapabilityVerifier();
             var clock = new ServerClock(Clock.SYSTEM);
             var copying = worker("chunk-copier", 1, WAITING_COPIES_MAX);

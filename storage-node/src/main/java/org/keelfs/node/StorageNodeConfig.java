@@ -45,10 +45,15 @@ public record StorageNodeConfig(
                         min = -1,
                         max = 65_535)
                 int metricsPort,
-        @Setting(doc = "Network I/O threads", value = "2", min = 1, max = 256) int eventLoops,
-        @Setting(doc = "Threads that read long runs from the log", value = "2", min = 1, max = 256)
+        @Setting(doc = "Network I/O threads; 0: by the number of cores", value = "0", max = 256)
+                int eventLoops,
+        @Setting(
+                        doc =
+                                "Threads that read long runs from the log; 0: one for each core, from 2 to 16",
+                        value = "0",
+                        max = 256)
                 int readThreads,
-        @Setting(doc = "Memory for replies with sectors", value = "32M", min = 4, max = 65_536)
+        @Setting(doc = "Memory for replies with sectors", value = "64M", min = 4, max = 65_536)
                 int readBufferMib,
         @Setting(
                         doc = "Memory for the run maps of chunks in use",
@@ -58,7 +63,7 @@ public record StorageNodeConfig(
                 int indexMemoryMib,
         @Setting(doc = "Block cache of the index on disk", value = "8M", min = 1, max = 65_536)
                 int indexCacheMib,
-        @Setting(doc = "Sectors received and not durable yet", value = "32M", min = 2, max = 65_536)
+        @Setting(doc = "Sectors received and not durable yet", value = "64M", min = 2, max = 65_536)
                 int inFlightMib,
         @Setting(doc = "Size of one file of the log", value = "64M", min = 16, max = 1_024)
                 int segmentMib,
@@ -89,6 +94,12 @@ public record StorageNodeConfig(
     /** All addresses of a host. A client elsewhere would connect to itself. */
     private static final Set<String> WILDCARDS = Set.of("0.0.0.0", "::");
 
+    /** One read that waits for the disk does not stop all others. */
+    private static final int READ_THREADS_MIN = 2;
+
+    /** So many reads of 1 MiB keep an NVMe disk busy. */
+    private static final int READ_THREADS_MAX = 16;
+
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
 
     public StorageNodeConfig {
@@ -113,6 +124,13 @@ public record StorageNodeConfig(
         } catch (IOException _) {
             return "";
         }
+    }
+
+    /** The threads that read on a host with this many cores. */
+    int readThreadsFor(int cores) {
+        return readThreads > 0
+                ? readThreads
+                : Math.clamp(cores, READ_THREADS_MIN, READ_THREADS_MAX);
     }
 
     StoreOptions storeOptions() {

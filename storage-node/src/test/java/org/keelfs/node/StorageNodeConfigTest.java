@@ -39,4 +39,12 @@ final class StorageNodeConfigTest {
             assertTrue(refused.getMessage().contains("advertised-host"), refused::getMessage);
         }
     }
+
+    @Test
+    void theReadThreadsFollowTheCoresUnlessTheyAreSet() throws IOException {
+        assertEquals(2, with(Map.of()).readThreadsFor(1));
+        assertEquals(8, with(Map.of()).readThreadsFor(8));
+        assertEquals(16, with(Map.of()).readThreadsFor(128));
+        assertEquals(1, with(Map.of("read-threads", "1")).readThreadsFor(8));
+    }
 }

@@ -2,7 +2,6 @@ package org.keelfs.node.store;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -20,22 +19,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends records to the log and makes them durable: one thread takes everything that waits, writes
- * it, syncs it once, and then runs what waited for it. A record gets its position at once; actions
- * that depend on it wait with {@link #onDurable}. A caller that is alone commits itself if the disk
- * is quick.
+ * Appends records to the log and makes them durable, with one sync for all that wait. A record gets
+ * its position at once; actions that depend on it wait with {@link #onDurable}.
  *
- * <p>Guarded by {@code lock}. Only the thread that holds {@code files} touches files; it takes
- * {@code files} first.
+ * <p>Two committers take their steps from {@link CommitQueue}: one writes while the other syncs. A
+ * committer that has written also syncs if no sync runs, so a single request meets only one of
+ * them. A caller that is alone commits itself if the disk is quick.
+ *
+ * <p>Guarded by {@code lock}, which is never held during a call to the disk.
  */
 public final class GroupCommit implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(GroupCommit.class);
-
-    /**
-     * Appended bytes that start a commit although no caller waits yet. Writing then overlaps with
-     * receiving.
-     */
-    private static final int EAGER_BYTES = 4 << 20;
 
     /**
      * After this quiet time a mark in the log proves what was durable. Longer than a pause under
@@ -43,51 +37,43 @@ public final class GroupCommit implements AutoCloseable {
      */
     private static final long MARK_DELAY_NS = 5_000_000;
 
-    /** Longest batch that a caller commits itself. The caller may be an event loop. */
-    private static final int OWN_BYTES_MAX = 64 << 10;
-
     private final SegmentLog log;
     private final long inFlightBytesMax;
     private final Consumer<Throwable> onFatal;
-    private final CountDownLatch ended = new CountDownLatch(1);
 
-    private final ReentrantLock files = new ReentrantLock();
     private final ReentrantLock lock = new ReentrantLock();
-    private final Condition work = lock.newCondition();
+
+    /** The first committer waits here. It also writes the marks. */
+    private final Condition firstWork = lock.newCondition();
+
+    /** The second committer is woken only while the first is busy. */
+    private final Condition secondWork = lock.newCondition();
+
+    private final Condition stepEnded = lock.newCondition();
+    private final CommitQueue queue;
 
     @GuardedBy("lock")
-    private List<SegmentLog.PendingRecord> queue = new ArrayList<>();
+    private int runningSteps;
 
     @GuardedBy("lock")
-    private List<Waiter> waiters = new ArrayList<>();
-
-    @GuardedBy("lock")
-    private long queuedBytes;
-
-    @GuardedBy("lock")
-    private long awaited;
-
-    @GuardedBy("lock")
-    private boolean closing;
+    private boolean closed;
 
     /** Time of the last commit, or 0 while the log ends with a mark. */
-    private final AtomicLong unmarkedSinceNs = new AtomicLong();
+    @GuardedBy("lock")
+    private long unmarkedSinceNs;
 
     private final AtomicLong inFlightBytes = new AtomicLong();
     private final AtomicLong appendedBytes = new AtomicLong();
 
     private volatile long appended;
-    private volatile long durable;
     private volatile @Nullable Throwable failure;
 
     // Counters for metrics.
     private final LatencyHistogram commits = new LatencyHistogram();
     private final LongAdder bytes = new LongAdder();
 
-    private record Waiter(long position, Runnable action) {}
-
     /**
-     * Starts the committer.
+     * Starts the committers.
      *
      * @param durable position up to which the recovered log is durable
      * @param inFlightBytesMax limit of bytes that are appended but not durable; see {@link
@@ -101,11 +87,12 @@ public final class GroupCommit implements AutoCloseable {
             StoreThreads threads,
             Consumer<Throwable> onFatal) {
         this.log = log;
-        this.durable = durable;
+        this.queue = new CommitQueue(durable);
         this.appended = durable;
         this.inFlightBytesMax = inFlightBytesMax;
         this.onFatal = onFatal;
-        threads.start("store-committer", this::run);
+        threads.start("store-committer", () -> run(true));
+        threads.start("store-committer", () -> run(false));
     }
 
     /**
@@ -119,12 +106,8 @@ public final class GroupCommit implements AutoCloseable {
         lock.lock();
         try {
             checkAlive();
-            log.location(entry);
             enqueue(entry);
-            queuedBytes += entry.recordBytes();
-            if (queuedBytes >= EAGER_BYTES) {
-                work.signal();
-            }
+            wakeCommitter();
             return record.position();
         } finally {
             lock.unlock();
@@ -149,8 +132,9 @@ public final class GroupCommit implements AutoCloseable {
 
     @GuardedBy("lock")
     private void enqueue(SegmentLog.PendingRecord entry) {
+        log.location(entry);
         queue.add(entry);
-        var _ = inFlightBytes.addAndGet(entry.recordBytes());
+        var _ = inFlightBytes.addAndGet(entry.inFlightBytes());
         var _ = appendedBytes.addAndGet(entry.recordBytes());
         appended = entry.record().position();
     }
@@ -169,26 +153,25 @@ public final class GroupCommit implements AutoCloseable {
 
     /**
      * Runs the action when the log is durable up to the position: now and on this thread if it is
-     * already durable or quick to sync, otherwise on the committer's thread, where it must not
-     * block. The action never runs if the store fails before. Not for threads that are interrupted.
+     * already durable or quick to sync, otherwise on a committer's thread, where it must not block.
+     * The action never runs if the store fails before. Not for threads that are interrupted.
      */
     public void onDurable(long position, Runnable action) {
-        if (position > durable) {
+        if (position > queue.durable()) {
             commitAlone();
         }
         afterCommit(position, action);
     }
 
     private void afterCommit(long position, Runnable action) {
-        if (position > durable) {
+        if (position > queue.durable()) {
             lock.lock();
             try {
                 checkAlive();
                 Invariant.check(position <= appended, "waits for what was appended");
-                if (position > durable) {
-                    waiters.add(new Waiter(position, action));
-                    awaited = Math.max(awaited, position);
-                    work.signal();
+                if (position > queue.durable()) {
+                    queue.addWaiter(position, action);
+                    wakeCommitter();
                     return;
                 }
             } finally {
@@ -203,31 +186,25 @@ public final class GroupCommit implements AutoCloseable {
      * the event loop for the reply, costs more than a quick sync.
      */
     private void commitAlone() {
-        if (!log.syncsQuickly() || files.isHeldByCurrentThread() || !files.tryLock()) {
+        if (!log.syncsQuickly()) {
             return;
         }
+        CommitQueue.Work work;
+        lock.lock();
         try {
-            List<SegmentLog.PendingRecord> batch;
-            lock.lock();
-            try {
-                if (closing || !waiters.isEmpty() || queuedBytes > OWN_BYTES_MAX) {
-                    return;
-                }
-                batch = takeQueue();
-            } finally {
-                lock.unlock();
+            if (hasEnded() || !queue.isSmallAndAlone()) {
+                return;
             }
-            commit(batch);
-        } catch (Throwable e) {
-            fail(e);
+            work = begin(CommitQueue.Step.WRITE_AND_SYNC);
         } finally {
-            files.unlock();
+            lock.unlock();
         }
+        perform(work, true);
     }
 
     /**
-     * Waits until the log is durable up to the position. The committer commits: an interrupt of
-     * this thread would close the log's file.
+     * Waits until the log is durable up to the position. A committer commits: an interrupt of this
+     * thread would close the log's file.
      */
     public void awaitDurable(long position) throws InterruptedException {
         var done = new CountDownLatch(1);
@@ -256,7 +233,7 @@ public final class GroupCommit implements AutoCloseable {
 
     /** Position up to which everything is durable. */
     public long durablePosition() {
-        return durable;
+        return queue.durable();
     }
 
     /** Bytes appended since the start. */
@@ -290,144 +267,146 @@ public final class GroupCommit implements AutoCloseable {
         }
     }
 
-    private void run() {
+    @GuardedBy("lock")
+    private boolean hasEnded() {
+        return closed || failure != null;
+    }
+
+    /** Wakes a committer if a step can begin. */
+    @GuardedBy("lock")
+    private void wakeCommitter() {
+        if (queue.next() != null) {
+            (lock.hasWaiters(firstWork) ? firstWork : secondWork).signal();
+        }
+    }
+
+    private void run(boolean first) {
         try {
-            boolean last = false;
-            while (!last) {
-                boolean quiet = awaitWork();
-                files.lock();
-                try {
-                    last = commitWaiting(quiet);
-                } finally {
-                    files.unlock();
-                }
+            for (var work = awaitWork(first); work != null; work = awaitWork(first)) {
+                perform(work, false);
             }
         } catch (Throwable e) {
             fail(e);
-        } finally {
-            ended.countDown();
         }
     }
 
-    /** Returns true when the log is closed. */
-    @GuardedBy("files")
-    private boolean commitWaiting(boolean quiet) throws IOException {
-        List<SegmentLog.PendingRecord> batch;
-        boolean last;
+    /** Begins the next step. Returns null when the log is closed or has failed. */
+    private CommitQueue.@Nullable Work awaitWork(boolean first) throws InterruptedException {
         lock.lock();
         try {
-            if (failure != null) {
-                return true;
+            while (!hasEnded()) {
+                var step = queue.next();
+                if (step != null) {
+                    return begin(step);
+                }
+                if (first) {
+                    markOrWait();
+                } else {
+                    secondWork.await();
+                }
             }
-            last = closing && queue.isEmpty();
-            if ((quiet && queue.isEmpty()) || last) {
-                addMark();
-            }
-            batch = takeQueue();
+            return null;
         } finally {
             lock.unlock();
         }
-        if (last || !isMark(batch)) {
-            commit(batch);
-        } else {
-            // No caller waits for a mark. The mark becomes durable with the next record.
-            log.writeOnly(batch.getFirst(), durable);
-            giveBack(batch);
-            // A mark is not followed by another mark: an idle log stays as it is.
-            unmarkedSinceNs.set(0);
-        }
-        return last;
     }
 
     @GuardedBy("lock")
-    private List<SegmentLog.PendingRecord> takeQueue() {
-        List<SegmentLog.PendingRecord> batch = queue;
-        queue = new ArrayList<>();
-        queuedBytes = 0;
-        return batch;
-    }
-
-    private static boolean isMark(List<SegmentLog.PendingRecord> batch) {
-        return batch.size() == 1 && batch.getFirst().record().kind() == LogRecord.Kind.COMMIT_MARK;
-    }
-
-    /** Waits for records to commit. Returns true when the log became quiet instead. */
-    private boolean awaitWork() throws InterruptedException {
-        lock.lock();
-        try {
-            while (awaited <= durable && queuedBytes < EAGER_BYTES && !closing && failure == null) {
-                long since = unmarkedSinceNs.get();
-                long left = since + MARK_DELAY_NS - System.nanoTime();
-                if (since == 0) {
-                    work.await();
-                } else if (left <= 0 && queue.isEmpty()) {
-                    return true;
-                } else {
-                    long _ = work.awaitNanos(left > 0 ? left : MARK_DELAY_NS);
-                }
-            }
-            return false;
-        } finally {
-            lock.unlock();
+    private void markOrWait() throws InterruptedException {
+        long leftNs = unmarkedSinceNs + MARK_DELAY_NS - System.nanoTime();
+        if (unmarkedSinceNs == 0) {
+            firstWork.await();
+        } else if (leftNs <= 0 && queue.isIdle()) {
+            addMark();
+            // A mark is not followed by another mark: an idle log stays as it is.
+            unmarkedSinceNs = 0;
+        } else {
+            long _ = firstWork.awaitNanos(leftNs > 0 ? leftNs : MARK_DELAY_NS);
         }
     }
 
     @GuardedBy("lock")
     private void addMark() {
-        var entry = SegmentLog.PendingRecord.of(LogRecord.commitMark(), new PayloadBuffer[0]);
-        log.location(entry);
-        enqueue(entry);
+        enqueue(SegmentLog.PendingRecord.of(LogRecord.commitMark(), new PayloadBuffer[0]));
     }
 
-    private void commit(List<SegmentLog.PendingRecord> batch) throws IOException {
-        long startNs = System.nanoTime();
-        if (!batch.isEmpty()) {
-            log.writeAndSync(batch, durable);
-        } else {
-            // A caller waits for a mark that was written but not synced.
-            log.syncWritten();
+    @GuardedBy("lock")
+    private CommitQueue.Work begin(CommitQueue.Step step) {
+        var work = queue.begin(step);
+        runningSteps++;
+        wakeCommitter();
+        return work;
+    }
+
+    /**
+     * @param byCaller whether this thread is no committer, and so does not take the next step
+     */
+    private void perform(CommitQueue.Work work, boolean byCaller) {
+        try {
+            long startNs = System.nanoTime();
+            if (work.step() != CommitQueue.Step.SYNC) {
+                write(work);
+            }
+            if (work.step().syncs()) {
+                log.sync();
+                commits.add(System.nanoTime() - startNs);
+                onSynced(work).forEach(GroupCommit::runGuarded);
+            }
+        } catch (Throwable e) {
+            fail(e);
         }
-        long syncNs = System.nanoTime() - startNs;
-        List<Runnable> released = new ArrayList<>();
-        long end = batch.isEmpty() ? log.writtenEnd() : batch.getLast().record().position();
-        long batchBytes = giveBack(batch);
         lock.lock();
         try {
-            durable = end;
-            if (!batch.isEmpty() && unmarkedSinceNs.getAndSet(System.nanoTime() | 1) == 0) {
-                // The committer writes a mark later.
-                work.signal();
+            if (work.step().syncs()) {
+                queue.onAnswered();
             }
-            var still = new ArrayList<Waiter>();
-            for (var waiter : waiters) {
-                if (waiter.position() <= end) {
-                    released.add(waiter.action());
-                } else {
-                    still.add(waiter);
-                }
+            runningSteps--;
+            stepEnded.signalAll();
+            if (byCaller) {
+                wakeCommitter();
             }
-            waiters = still;
         } finally {
             lock.unlock();
         }
-        commits.add(syncNs);
-        bytes.add(batchBytes);
-        for (var action : released) {
-            runGuarded(action);
+    }
+
+    private void write(CommitQueue.Work work) throws IOException {
+        if (work.step() == CommitQueue.Step.CREATE) {
+            log.create(work.segment());
+        } else {
+            log.write(work.segment(), work.batch(), queue.durable());
+            work.batch().forEach(SegmentLog.PendingRecord::release);
+        }
+        lock.lock();
+        try {
+            queue.onWritten(work);
+            if (work.step().syncs()) {
+                wakeCommitter();
+            }
+        } finally {
+            lock.unlock();
         }
     }
 
-    /** Releases the buffers of a written batch. Its bytes are not in flight any more. */
-    private long giveBack(List<SegmentLog.PendingRecord> batch) {
-        long batchBytes = 0;
-        for (var entry : batch) {
-            batchBytes += entry.recordBytes();
-            for (var payload : entry.payload()) {
-                payload.release();
+    /** Returns the actions that waited for this sync. */
+    private List<Runnable> onSynced(CommitQueue.Work work) {
+        lock.lock();
+        try {
+            if (failure != null) {
+                return List.of();
             }
+            var _ = inFlightBytes.addAndGet(-work.bytes());
+            bytes.add(work.bytes());
+            if (work.bytes() > 0) {
+                if (unmarkedSinceNs == 0) {
+                    firstWork.signal();
+                }
+                unmarkedSinceNs = System.nanoTime() | 1;
+            }
+            return queue.onSynced(work);
+        } finally {
+            lock.unlock();
         }
-        var _ = inFlightBytes.addAndGet(-batchBytes);
-        return batchBytes;
     }
 
     private static void runGuarded(Runnable action) {
@@ -441,15 +420,12 @@ public final class GroupCommit implements AutoCloseable {
     private void fail(Throwable e) {
         lock.lock();
         try {
-            failure = e;
-            work.signal();
-            waiters.clear();
-            for (var entry : queue) {
-                for (var payload : entry.payload()) {
-                    payload.release();
-                }
+            if (failure != null) {
+                return;
             }
+            failure = e;
             queue.clear();
+            wakeAll();
         } finally {
             lock.unlock();
         }
@@ -460,27 +436,42 @@ public final class GroupCommit implements AutoCloseable {
         onFatal.accept(e);
     }
 
-    /** Makes all appended records durable, adds a mark, and ends the thread. */
+    @GuardedBy("lock")
+    private void wakeAll() {
+        firstWork.signal();
+        secondWork.signal();
+        stepEnded.signalAll();
+    }
+
+    /** Makes all appended records durable, adds a mark, and ends the committers. */
     @Override
     public void close() {
         lock.lock();
         try {
-            closing = true;
-            work.signal();
+            commitAppended();
+            if (!hasEnded()) {
+                addMark();
+                commitAppended();
+            }
+            closed = true;
+            wakeAll();
+            while (runningSteps > 0) {
+                stepEnded.awaitUninterruptibly();
+            }
         } finally {
             lock.unlock();
         }
-        boolean interrupted = false;
-        while (true) {
-            try {
-                ended.await();
-                break;
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
+    }
+
+    @GuardedBy("lock")
+    private void commitAppended() {
+        long position = appended;
+        if (position > queue.durable()) {
+            queue.addWaiter(position, () -> {});
+            wakeCommitter();
         }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
+        while (position > queue.durable() && !hasEnded()) {
+            stepEnded.awaitUninterruptibly();
         }
     }
 }

@@ -166,7 +166,8 @@ final class Recovery {
     private int replay(long cut, Consumer<LogRecord> replay) throws IOException {
         int replayed = 0;
         int i = 0;
-        while (i < foundCount) {
+        // A segment behind the cut is deleted. Opening its file would create it again.
+        while (i < foundCount && found[i] < cut) {
             int number = LogPosition.segment(found[i]);
             try (var file = files.open(Segment.name(number))) {
                 var scanner = new SegmentScanner(file, number, codec, SegmentScanner.WHOLE_RECORDS);

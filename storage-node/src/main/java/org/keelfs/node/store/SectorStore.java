@@ -14,7 +14,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An open store: log, committer, index, and the maintenance thread that writes checkpoints and
+ * An open store: log, committers, index, and the maintenance thread that writes checkpoints and
  * frees space. Any thread.
  */
 public final class SectorStore implements AutoCloseable {
@@ -59,7 +59,7 @@ public final class SectorStore implements AutoCloseable {
      *
      * @param index opened on the same store; closed with it
      * @param pool memory for moving sectors
-     * @param threads of the committer and of maintenance
+     * @param threads of the committers and of maintenance
      * @param onFatal called when the store has failed
      */
     public SectorStore(

@@ -20,7 +20,7 @@ public final class Segment {
     /** Dead bytes that {@link SpaceCensus} has found. */
     private volatile long deadBytes;
 
-    /** Set once by the committer, before anything in the segment is durable. */
+    /** Set once by a committer, before anything in the segment is durable. */
     private volatile boolean begun;
 
     /** Set once, when the log removes the segment. */

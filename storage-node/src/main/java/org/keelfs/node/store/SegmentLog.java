@@ -11,8 +11,9 @@ import org.keelfs.model.Payload;
 
 /**
  * The files of the log. This class gives each record its location, writes batches of records and
- * finds segments. The locks of {@link GroupCommit} guard {@link #location} and writing. Any thread
- * may find segments.
+ * finds segments. The lock of {@link GroupCommit} guards {@link #location}. One thread at a time
+ * creates or writes, and one syncs, in the order that {@link CommitQueue} gives. Any thread may
+ * find segments.
  */
 public final class SegmentLog implements Segment.Files {
     /** Room for the headers of one write call: the longest has a run for each of 16384 sectors. */
@@ -43,11 +44,11 @@ public final class SegmentLog implements Segment.Files {
     /** Location behind the last record written. */
     private long writtenEnd;
 
-    /** The file of the segment that is being written. */
+    /** The file of the segment that is being written. It changes only while no sync runs. */
     private OpenSegments.@Nullable Open writing;
 
-    /** Whether the file has bytes that are written but not synced. */
-    private boolean unsynced;
+    /** The empty file of the next segment. */
+    private OpenSegments.@Nullable Open next;
 
     /** Time that a sync takes, smoothed. Not quick until measured. */
     private volatile long syncNs = QUICK_SYNC_NS;
@@ -99,6 +100,17 @@ public final class SegmentLog implements Segment.Files {
                     payload,
                     RecordCodec.headerBytes(record),
                     RecordCodec.recordBytes(record));
+        }
+
+        /** A mark does not count: it stays without a sync for as long as the log is idle. */
+        int inFlightBytes() {
+            return record.kind() == LogRecord.Kind.COMMIT_MARK ? 0 : recordBytes;
+        }
+
+        void release() {
+            for (var buffer : payload) {
+                buffer.release();
+            }
         }
     }
 
@@ -156,36 +168,19 @@ public final class SegmentLog implements Segment.Files {
         }
     }
 
-    /** Writes a batch and makes it durable. The records carry the present durable position. */
-    void writeAndSync(List<PendingRecord> batch, long durable) throws IOException {
-        int from = 0;
-        while (from < batch.size()) {
-            int number = LogPosition.segment(batch.get(from).record().start());
-            int to = from + 1;
-            while (to < batch.size()
-                    && LogPosition.segment(batch.get(to).record().start()) == number) {
-                to++;
-            }
-            write(number, batch.subList(from, to), durable);
-            from = to;
-        }
-        syncWritten();
+    /** Creates the empty file of the next segment. */
+    void create(int number) throws IOException {
+        next = open.create(number);
+        // Without this, a power cut may remove the file itself, whatever was synced into it.
+        files.syncDirectory();
     }
 
-    /** Writes a record without syncing it. */
-    void writeOnly(PendingRecord entry, long durable) throws IOException {
-        write(LogPosition.segment(entry.record().start()), List.of(entry), durable);
-    }
-
-    /** Makes everything written durable. */
-    void syncWritten() throws IOException {
-        if (unsynced) {
-            long startNs = System.nanoTime();
-            writing().file().sync();
-            long before = syncNs;
-            syncNs = before + (System.nanoTime() - startNs - before) / 8;
-            unsynced = false;
-        }
+    /** Makes durable what was written before this call. */
+    void sync() throws IOException {
+        long startNs = System.nanoTime();
+        writing().file().sync();
+        long before = syncNs;
+        syncNs = before + (System.nanoTime() - startNs - before) / 8;
     }
 
     /** Whether the disk takes no longer than a change of threads. Any thread. */
@@ -193,22 +188,15 @@ public final class SegmentLog implements Segment.Files {
         return syncNs < QUICK_SYNC_NS;
     }
 
-    long writtenEnd() {
-        return writtenEnd;
-    }
-
-    private void write(int number, List<PendingRecord> entries, long durable) throws IOException {
+    /** Writes records of one segment. They carry the present durable position. */
+    void write(int number, List<PendingRecord> entries, long durable) throws IOException {
         var segment = segments.get(number);
         if (segment == null) {
             throw new IllegalStateException("no segment " + number);
         }
         if (!segment.isBegun()) {
-            // The first byte of a segment means that the segment before it is complete. So that one
-            // is synced first.
-            syncWritten();
             begin(segment);
         }
-        unsynced = true;
         for (var entry : entries) {
             add(entry, durable);
         }
@@ -224,18 +212,15 @@ public final class SegmentLog implements Segment.Files {
         return file;
     }
 
-    private void begin(Segment segment) throws IOException {
+    /** The header becomes durable with the first records. */
+    private void begin(Segment segment) {
         closeWritten();
-        var file = open.create(segment.number());
-        writing = file;
+        writing = next;
+        next = null;
         int start = headers.position();
         codec.encodeSegmentHeader(segment.number(), writtenEnd, headers);
         writtenEnd = LogPosition.of(segment.number(), 0);
         addHeader(start);
-        flush();
-        file.file().sync();
-        // Without this, a power cut may remove the file itself, whatever was synced into it.
-        files.syncDirectory();
         segment.begun();
     }
 
@@ -323,6 +308,9 @@ public final class SegmentLog implements Segment.Files {
 
     void close() {
         closeWritten();
+        if (next != null) {
+            next.close();
+        }
         for (var segment : segments.values()) {
             segment.release();
         }

@@ -6,8 +6,8 @@ import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
 
 /**
- * One open file of the store. Any thread may read. One thread at a time writes, syncs and
- * truncates.
+ * One open file of the store. Any thread may read. One thread at a time writes or truncates.
+ * Another thread may sync meanwhile.
  */
 public interface StoreFile extends Closeable {
     /**

@@ -21,5 +21,5 @@ public record StoreOptions(
     private static final int MIB = 1 << 20;
 
     public static final StoreOptions DEFAULT =
-            new StoreOptions(64 * MIB, 32L * MIB, 256L * MIB, 60_000, 256L * MIB, 1_000);
+            new StoreOptions(64 * MIB, 64L * MIB, 256L * MIB, 60_000, 256L * MIB, 1_000);
 }

@@ -36,10 +36,16 @@ final class BrokenStoreTest {
     enum Variant {
         FAILED_FSYNC_RETRIED(
                 "store/SegmentLog",
-                "writing().file().sync();\n            long before",
-                "try { writing().file().sync(); } catch (IOException e) { return; } long before",
+                "writing().file().sync();",
+                "try { writing().file().sync(); } catch (IOException e) { return; }",
                 RecoveryTest.class,
                 "aFailedSyncEndsTheStoreAndIsNotTriedAgain"),
+        SYNC_COUNTS_FOR_LATER_WRITES(
+                "store/CommitQueue",
+                "durable = work.end();",
+                "durable = written;",
+                OverlappedCommitTest.class,
+                "aSyncDoesNotAnswerARecordThatWasWrittenDuringIt"),
         DAMAGE_TAKEN_FOR_A_TORN_TAIL(
                 "store/Recovery",
                 "bad[i] >= proven",

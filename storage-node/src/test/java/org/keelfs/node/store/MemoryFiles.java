@@ -10,6 +10,8 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeMap;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -49,6 +51,11 @@ final class MemoryFiles implements StoreFiles {
 
     /** A sync copies nothing and takes no time. Such a disk cannot crash. */
     volatile boolean syncsAtOnce;
+
+    /** If set, each sync of a file needs a permit to end. */
+    volatile Semaphore syncGate;
+
+    final AtomicInteger syncsBegun = new AtomicInteger();
 
     /** What the file system says is free. */
     volatile long usable = 1L << 40;
@@ -182,6 +189,11 @@ final class MemoryFiles implements StoreFiles {
         syncedNames = new TreeMap<>(files);
     }
 
+    /** Whether a power cut leaves this file. */
+    synchronized boolean hasDurableName(String name) {
+        return syncedNames.containsKey(name);
+    }
+
     @Override
     public synchronized long usableBytes() {
         long used = files.values().stream().mapToLong(content -> content.bytes.length).sum();
@@ -267,6 +279,15 @@ final class MemoryFiles implements StoreFiles {
             if (syncsAtOnce) {
                 return;
             }
+            // Bytes that are written during a sync are not durable after it.
+            byte[] before;
+            synchronized (MemoryFiles.this) {
+                before = content.bytes.clone();
+            }
+            syncsBegun.incrementAndGet();
+            if (syncGate instanceof Semaphore gate) {
+                gate.acquireUninterruptibly();
+            }
             LockSupport.parkNanos(syncMs * 1_000_000L);
             synchronized (MemoryFiles.this) {
                 checkAlive();
@@ -274,7 +295,7 @@ final class MemoryFiles implements StoreFiles {
                     throw new IOException("Input/output error");
                 }
                 syncsLeft--;
-                content.synced = content.bytes.clone();
+                content.synced = before;
             }
         }
 

@@ -21,6 +21,8 @@ final class TestLog implements AutoCloseable {
     /** Of {@link OpenSegments}: few, so that files come and go. */
     static final int OPEN_MAX = 3;
 
+    private static final int LARGE_SECTORS = 20;
+
     final MemoryFiles files;
     final List<LogRecord> replayed = new ArrayList<>();
     final Recovery.Outcome outcome;
@@ -29,6 +31,10 @@ final class TestLog implements AutoCloseable {
     final AtomicReference<Throwable> failure = new AtomicReference<>();
 
     TestLog(MemoryFiles files) throws IOException {
+        this(files, SEGMENT_BYTES);
+    }
+
+    TestLog(MemoryFiles files, int segmentBytes) throws IOException {
         this.files = files;
         this.outcome = recover(files, replayed);
         this.log =
@@ -36,7 +42,7 @@ final class TestLog implements AutoCloseable {
                         files,
                         new OpenSegments(files, OPEN_MAX),
                         SEED,
-                        SEGMENT_BYTES,
+                        segmentBytes,
                         outcome.end(),
                         outcome.nextSegment());
         for (var name : files.list()) {
@@ -90,6 +96,18 @@ final class TestLog implements AutoCloseable {
         var payload = new ArrayList<PayloadBuffer>();
         var record = record(number, payload);
         return commit.append(record, payload.toArray(PayloadBuffer[]::new));
+    }
+
+    /** Appends a record that is too large to be written together with its sync. */
+    long appendLarge(int number) {
+        var values =
+                List.of(
+                        new ValueRun(
+                                new SectorRun(0, LARGE_SECTORS),
+                                new Timestamp(1, number + 1L, 0),
+                                TestSectors.of(LARGE_SECTORS, number)));
+        return commit.append(
+                LogRecord.move(number, values, new long[1]), LogRecord.payload(values));
     }
 
     /** Whether a replayed record is the one of this number, to the last word. */
