@@ -56,10 +56,11 @@ public final class RpcTransport implements AutoCloseable {
     private static final int WRITE_LOW_BYTES = WRITE_HIGH_BYTES / 2;
 
     /**
-     * Arena chunks of 2 MiB (8 KiB << 8), for TLS records and short frames. Long frames have a pool
-     * of their own.
+     * Arena chunks of 4 MiB (8 KiB << 9), for TLS records and short frames. One chunk should be
+     * enough for an event loop: Netty frees an empty one, and clears the next. Long frames have a
+     * pool of their own.
      */
-    private static final int ARENA_MAX_ORDER = 8;
+    private static final int ARENA_MAX_ORDER = 9;
 
     /**
      * Memory for frames of 1 MiB that are received or processed at full speed. Further frames are
