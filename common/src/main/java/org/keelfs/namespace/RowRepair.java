@@ -277,4 +277,22 @@ public sealed interface RowRepair {
             return true;
         }
     }
+
+    /** Adds or deletes an entry of the index by node set, as the row is now. */
+    record NodeSetIndex(NodeSetEntry entry) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            tables.nodeSets().correctEntry(entry, entry.hasRow(tables));
+            return true;
+        }
+    }
+
+    /** Corrects the counter of a node set by a difference. */
+    record NodeSetSum(NodeSet nodeSet, long difference) implements RowRepair {
+        @Override
+        public boolean apply(Tables tables) {
+            tables.nodeSets().correctCount(nodeSet, difference);
+            return true;
+        }
+    }
 }

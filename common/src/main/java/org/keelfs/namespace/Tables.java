@@ -31,6 +31,9 @@ public interface Tables extends NamespaceTables {
     /** Chunks with an id greater than this, at most {@code limit}. */
     List<ChunkRow> chunksAfter(long id, int limit);
 
+    /** The chunks and packs by the nodes that hold them. */
+    NodeSetTables nodeSets();
+
     @Nullable GarbageRow garbage(ChunkId id);
 
     List<GarbageRow> garbageAfter(long id, int limit);

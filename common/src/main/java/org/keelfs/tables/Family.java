@@ -20,7 +20,8 @@ public enum Family {
     AUDIT,
     PACK,
     PAST,
-    LAYER;
+    LAYER,
+    NODE_SET;
 
     public byte[] columnFamilyName() {
         return name().toLowerCase(java.util.Locale.ROOT).getBytes(StandardCharsets.US_ASCII);

@@ -23,6 +23,7 @@ import org.keelfs.base.Invariant;
  * LINK inode:8 and inode:8 directory:8 position:8
  * AUDIT 0 name, and 1 or 2 record:8
  * PACK 1 pack:8, 2 chunk:8, 3 fragment:8, 4 volume:4 fingerprint:32, 5
+ * NODE_SET 1 k:1 n:1 node:4..., 2 k:1 n:1 node:4... since:8 id:8
  * CLUSTER 80 volume:4 number:4, 81 and 85 volume:4          PAST and LAYER: see PastRows
  * </pre>
  */

@@ -8,6 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.NodeSetEntry;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackTables;
 import org.keelfs.namespace.PackTotals;
@@ -89,6 +90,8 @@ final class StoredPacks implements PackTables {
                                             Keys.of(FRAGMENT, id.value()),
                                             Keys.of(row.id())));
         }
+        new StoredNodeSets(keys)
+                .follow(old == null ? null : NodeSetEntry.of(old), NodeSetEntry.of(row));
         putTotals((old == null ? totals() : totals().plus(old, -1)).plus(row, 1));
     }
 
@@ -104,6 +107,7 @@ final class StoredPacks implements PackTables {
         }
         idsOf(old).forEach(each -> keys.delete(Family.PACK, Keys.of(FRAGMENT, each.value())));
         keys.delete(Family.PACK, Keys.of(PACK, id));
+        new StoredNodeSets(keys).follow(NodeSetEntry.of(old), null);
         putTotals(totals().plus(old, -1));
     }
 

@@ -23,6 +23,8 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.LinkRow;
 import org.keelfs.namespace.MonitorTables;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.NodeSetEntry;
+import org.keelfs.namespace.NodeSetTables;
 import org.keelfs.namespace.PackTables;
 import org.keelfs.namespace.PeopleTables;
 import org.keelfs.namespace.RemovalRow;
@@ -247,13 +249,24 @@ public final class StoredTables implements Tables {
 
     @Override
     public void putChunk(ChunkRow row) {
+        new StoredNodeSets(keys).follow(nodeSetEntry(row.id()), NodeSetEntry.of(row));
         keys.put(Family.CHUNK, Keys.of(row.id().value()), RowMessages.encode(row));
     }
 
     @Override
     public void deleteChunk(ChunkId id) {
+        new StoredNodeSets(keys).follow(nodeSetEntry(id), null);
         keys.delete(Family.CHUNK, Keys.of(id.value()));
         putMissing(id, false);
+    }
+
+    private @Nullable NodeSetEntry nodeSetEntry(ChunkId id) {
+        return chunk(id) instanceof ChunkRow row ? NodeSetEntry.of(row) : null;
+    }
+
+    @Override
+    public NodeSetTables nodeSets() {
+        return new StoredNodeSets(keys);
     }
 
     @Override

@@ -244,7 +244,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var epochs = ReserveEpochsCommand.epochsOf(log);
         incarnation = epochs.first();
         var nodes = new NodeTable(log.read(Tables::nodes), heartbeatNs(), clock.nanoTime());
-        var census = new ReplicaCensus(log, nodes, clock);
+        var census = new ReplicaCensus(context, nodes, readerThread("metadata-census"));
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
         var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
@@ -257,7 +257,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         NodeLinks links = links(nodes);
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
-        Healer healer = healer(base, nodes, links, layouts, issuer, epochs);
+        Healer healer = healer(context, nodes, census, links, layouts, issuer, epochs);
         var packing = new Packing(context, epochs, nodes, table, issuer);
         var garbage = garbage(base, nodes, epochs, fencer, healer, packing);
         var gate = new SessionGate(log, leases, audit);
@@ -274,7 +274,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
-        var fsck = new Fsck(checked, fsckThread(), garbage);
+        var fsck = new Fsck(checked, readerThread("metadata-fsck"), garbage);
         var probes = new NodeProbes(executor, clock, nodes, links);
         startTicks(base, layouts::tick, removals::tick, census::tick, packing::tick);
         startTicks(base, healer::tick, fsck::tick, probes::tick);
@@ -353,15 +353,16 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 });
     }
 
-    private ExecutorService fsckThread() {
+    /** A thread for long reads of the tables. */
+    private ExecutorService readerThread(String name) {
         ExecutorService thread =
                 Executors.newSingleThreadExecutor(
-                        Thread.ofPlatform().daemon().name("metadata-fsck").factory());
+                        Thread.ofPlatform().daemon().name(name).factory());
         opened(
                 () -> {
                     var _ = thread.shutdownNow();
                     if (!thread.awaitTermination(FSCK_END_SECONDS, TimeUnit.SECONDS)) {
-                        LOG.warn("A check goes on after the end of its term");
+                        LOG.warn("The thread {} goes on after the end of its term", name);
                     }
                 });
         return thread;
@@ -463,22 +464,15 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private Healer healer(
-            Base base,
+            ServiceContext context,
             NodeTable nodes,
+            ReplicaCensus census,
             NodeLinks links,
             Layouts layouts,
             CapabilityIssuer issuer,
             Epochs epochs) {
         return new Healer(
-                base.log(),
-                base.executor(),
-                Clock.SYSTEM,
-                nodes,
-                links,
-                layouts,
-                issuer,
-                epochs,
-                config.healAfterMs());
+                context, nodes, census, links, layouts, issuer, epochs, config.healAfterMs());
     }
 
     private long healingRate() {

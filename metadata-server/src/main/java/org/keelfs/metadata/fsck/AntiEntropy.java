@@ -1,6 +1,5 @@
 package org.keelfs.metadata.fsck;
 
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -14,7 +13,6 @@ import org.keelfs.base.Plural;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -75,7 +73,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
             LOG.info("Comparing all replicas of {}", nodes);
-            check.suspicious().run(this::concerns, this::heal);
+            check.suspicious()
+                    .run(new ChunksOfNodes(parts.log(), nodes, this::lastEpoch)::next, this::heal);
             report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
         }
     }
@@ -105,8 +104,9 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         left = 0;
     }
 
-    private boolean concerns(ChunkRow row) {
-        return !Collections.disjoint(row.replicas().nodes(), nodes);
+    private long lastEpoch() {
+        return CheckWaits.await(
+                CompletableFuture.supplyAsync(parts.epochs()::last, parts.executor()));
     }
 
     private void heal(List<Verdict> found) throws InterruptedException {

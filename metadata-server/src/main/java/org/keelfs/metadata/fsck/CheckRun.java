@@ -184,7 +184,7 @@ final class CheckRun implements Runnable {
         long beganNs = parts.clock().nanoTime();
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
         var found = new ListedFindings<Verdict>(replicaRepair::isPossible);
-        check.run(_ -> true, verdicts -> verdicts.forEach(found::add));
+        check.runAll(verdicts -> verdicts.forEach(found::add));
         var healer = new ReplicaHealer(parts, check, replicaRepair, report);
         List<Verdict> left = healer.heal(found.listed());
         Set<ChunkId> bad =

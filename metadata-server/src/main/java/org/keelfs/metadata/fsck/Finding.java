@@ -79,7 +79,7 @@ record Finding(
         /** A chunk with a wrong number of references. */
         REFERENCES,
         COUNTER,
-        /** An index of the packs that contradicts a row. */
+        /** An index of chunks or packs that contradicts a row. */
         INDEX,
         /** The old rows of snapshots contradict their index or their list. */
         LAYERS,

@@ -7,6 +7,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.NodeSetEntry;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackTables;
 import org.keelfs.namespace.PackTotals;
@@ -40,7 +41,7 @@ final class PackTableCheck {
      *
      * @param positions of each chunk
      */
-    void run(Tally positions) {
+    void run(Tally positions, NodeSetCheck nodeSets) {
         List<PackedChunkRow> packed = tables.packedAfter(0, TableCheck.PAGE);
         while (!packed.isEmpty()) {
             packed.forEach(row -> check(row, positions.of(row.id().value())));
@@ -52,6 +53,7 @@ final class PackTableCheck {
         while (!packs.isEmpty()) {
             for (PackRow pack : packs) {
                 check(pack);
+                nodeSets.onRow(NodeSetEntry.of(pack));
                 counted = counted.plus(pack, 1);
             }
             steps.onRows(packs.size());

@@ -8,7 +8,8 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.model.ChunkId;
@@ -62,16 +63,28 @@ final class ReplicaCheck {
         return check;
     }
 
-    /** Checks all chunks that pass the filter, and reports the bad ones in batches. */
-    void run(Predicate<ChunkRow> filter, VerdictSink out) throws InterruptedException {
+    /** Checks all chunks, and reports the bad ones in batches. */
+    void runAll(VerdictSink out) throws InterruptedException {
+        var last = new AtomicLong();
+        run(
+                () -> {
+                    List<ChunkRow> rows =
+                            log.readCommitted(
+                                    tables ->
+                                            tables.chunksAfter(
+                                                    last.get(), ReplicaQuery.CHUNKS_MAX));
+                    rows.forEach(row -> last.set(row.id().value()));
+                    return rows;
+                },
+                out);
+    }
+
+    /** The same for some chunks. An empty page is the last one. */
+    void run(Supplier<List<ChunkRow>> pages, VerdictSink out) throws InterruptedException {
         List<Verdict> suspects = new ArrayList<>();
-        long last = 0;
-        List<ChunkRow> rows;
-        do {
-            long from = last;
-            rows = log.readCommitted(tables -> tables.chunksAfter(from, ReplicaQuery.CHUNKS_MAX));
+        for (List<ChunkRow> rows = pages.get(); !rows.isEmpty(); rows = pages.get()) {
             Map<Boolean, List<Verdict>> found =
-                    look(usable(rows.stream().filter(filter).toList())).stream()
+                    look(usable(rows)).stream()
                             .collect(Collectors.partitioningBy(Verdict::isKnown));
             out.accept(found.getOrDefault(true, List.of()));
             suspects.addAll(found.getOrDefault(false, List.of()));
@@ -79,9 +92,8 @@ final class ReplicaCheck {
                 out.accept(confirm(suspects));
                 suspects.clear();
             }
-            last = rows.isEmpty() ? last : rows.getLast().id().value();
             steps.onRows(rows.size());
-        } while (rows.size() == ReplicaQuery.CHUNKS_MAX);
+        }
         out.accept(confirm(suspects));
     }
 

@@ -18,6 +18,7 @@ import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.EntryRow;
 import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.NodeSetEntry;
 import org.keelfs.namespace.RemovalRow;
 import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.SnapshotRow;
@@ -76,9 +77,11 @@ final class TableCheck {
                 });
         countRemovedPositions();
         checkSnapshots();
+        var nodeSets = new NodeSetCheck(tables, steps, out);
         var packs = new PackTableCheck(tables.packs(), steps, this::reportReferences);
         forEachChunk(
                 row -> {
+                    nodeSets.onRow(NodeSetEntry.of(row));
                     if (row.pack() != 0) {
                         packs.onReference(row.inode(), row.id(), row.pack());
                     }
@@ -90,7 +93,8 @@ final class TableCheck {
                 });
         long inodes = forEachInode(this::checkNames);
         long chunks = forEachChunk(this::checkReferences);
-        packs.run(references);
+        packs.run(references, nodeSets);
+        nodeSets.run();
         checkCounter(Counter.LIVE_INODES, inodes);
         checkCounter(Counter.LIVE_CHUNKS, chunks);
     }

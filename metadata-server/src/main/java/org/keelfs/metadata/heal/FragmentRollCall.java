@@ -1,22 +1,28 @@
 package org.keelfs.metadata.heal;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.CensusCount;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.Fragment;
 import org.keelfs.namespace.NodeRow;
+import org.keelfs.namespace.NodeSetCount;
+import org.keelfs.namespace.NodeSetWalk;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
@@ -44,6 +50,7 @@ final class FragmentRollCall {
 
     private final ServiceContext context;
     private final NodeTable nodes;
+    private final ReplicaCensus census;
     private final NodeLinks links;
     private final CapabilityIssuer issuer;
     private final Consumer<ChunkId> onBad;
@@ -52,17 +59,21 @@ final class FragmentRollCall {
     /** The nodes of the present walk. */
     private final Set<NodeId> called = new LinkedHashSet<>();
 
-    private long last;
+    private NodeSetWalk walk = new NodeSetWalk(List.of());
+
+    /** Calls to nodes and to the census. */
     private int unanswered;
 
     FragmentRollCall(
             ServiceContext context,
             NodeTable nodes,
+            ReplicaCensus census,
             NodeLinks links,
             CapabilityIssuer issuer,
             Consumer<ChunkId> onBad) {
         this.context = context;
         this.nodes = nodes;
+        this.census = census;
         this.links = links;
         this.issuer = issuer;
         this.onBad = onBad;
@@ -73,20 +84,31 @@ final class FragmentRollCall {
         if (unanswered > 0) {
             return;
         }
-        if (last == 0 || called.isEmpty()) {
+        if (walk.isOver() || called.isEmpty()) {
             beginWalk(nowNs);
+        } else {
+            askAll(context.log().read(tables -> walk.next(tables.nodeSets(), STEP_ROWS)));
         }
-        if (called.isEmpty()) {
-            return;
-        }
+    }
+
+    /** A rebuilt pack has another node set, and may escape the present walk. */
+    void onRebuilt(long pack) {
+        askAll(List.of(pack));
+    }
+
+    private void askAll(List<Long> ids) {
         List<PackRow> packs =
-                context.log().read(tables -> tables.packs().packsAfter(last, STEP_ROWS));
-        last = packs.size() == STEP_ROWS ? packs.getLast().id() : 0;
+                context.log()
+                        .read(
+                                tables ->
+                                        ids.stream()
+                                                .map(tables.packs()::pack)
+                                                .filter(Objects::nonNull)
+                                                .toList());
         List.copyOf(called).forEach(node -> ask(node, packs));
     }
 
     private void beginWalk(long nowNs) {
-        last = 0;
         called.clear();
         for (NodeTable.Node node : nodes.all()) {
             NodeRow row = node.row();
@@ -97,6 +119,20 @@ final class FragmentRollCall {
                 next.put(row.id(), new NextCall(row.lastStart(), nowNs + PERIOD_NS));
             }
         }
+        if (!called.isEmpty()) {
+            unanswered++;
+            census.afterNextCount(this::onCount);
+        }
+    }
+
+    private void onCount(CensusCount count) {
+        unanswered--;
+        walk =
+                new NodeSetWalk(
+                        count.packSets().stream()
+                                .map(NodeSetCount::nodeSet)
+                                .filter(each -> !Collections.disjoint(each.nodes(), called))
+                                .toList());
     }
 
     private void ask(NodeId node, List<PackRow> packs) {

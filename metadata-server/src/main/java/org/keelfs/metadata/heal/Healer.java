@@ -22,6 +22,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.FamilyMoves;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
@@ -45,12 +46,6 @@ public final class Healer {
     /** Moves at a time for each living node: one copies while another changes its set. */
     private static final int MOVES_PER_NODE = 2;
 
-    /** Rows of one step: a millisecond of reading. */
-    private static final int STEP_ROWS = 1_024;
-
-    /** Steps of one tick. */
-    private static final int STEPS = 8;
-
     /** Chunks of one tick that are looked at again to begin their move. */
     private static final int TRIES = 64;
 
@@ -67,6 +62,7 @@ public final class Healer {
     private final Executor executor;
     private final Clock clock;
     private final NodeTable nodes;
+    private final ReplicaCensus census;
     private final long afterMs;
     private final MoveDriver driver;
     private final PackHealer packs;
@@ -96,30 +92,31 @@ public final class Healer {
      * @param afterMs silence after which a node counts as lost
      */
     public Healer(
-            MetadataLog log,
-            Executor executor,
-            Clock clock,
+            ServiceContext context,
             NodeTable nodes,
+            ReplicaCensus census,
             NodeLinks links,
             Layouts layouts,
             CapabilityIssuer issuer,
             Epochs epochs,
             long afterMs) {
-        this.log = log;
-        this.executor = executor;
-        this.clock = clock;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
         this.nodes = nodes;
+        this.census = census;
         this.afterMs = afterMs;
         this.driver =
                 new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
         this.dueNs = clock.nanoTime();
         this.reviewNs = dueNs;
-        var context = new ServiceContext(log, executor, clock);
+
         // Only a round of the chunks ends the progress, and forgets replaced stores.
         this.packs =
                 new PackHealer(
                         context,
                         nodes,
+                        census,
                         links,
                         issuer,
                         epochs,
@@ -245,11 +242,11 @@ public final class Healer {
             return;
         }
         MoveChooser chooser = chooser(nowNs);
-        for (int step = 0; step < STEPS && !round.isWalked(); step++) {
-            var rows = log.read(tables -> tables.chunksAfter(round.last(), STEP_ROWS));
-            round.onRows(rows, rows.size() < STEP_ROWS, chooser);
+        HealingRound present = round;
+        if (present.begin()) {
+            census.afterNextCount(count -> present.onCount(count.chunkSets(), Set.of()));
         }
-        if (round.isWalked()) {
+        if (log.read(tables -> present.findMoves(tables, chooser)).isWalked()) {
             beginMoves(chooser, MOVES_PER_NODE * living.size(), nowNs);
         }
     }
@@ -303,7 +300,7 @@ public final class Healer {
             begin(wish.chunk(), chooser, nowNs);
             wish = round.first();
         }
-        if (wish == null) {
+        if (round.isOver()) {
             retryNs.values().removeIf(retry -> nowNs - retry >= 0);
             if (families.count() > 0) {
                 round.retrySoon();
@@ -317,7 +314,7 @@ public final class Healer {
                 forgetReplacedStores(nowNs);
             }
             neededBefore = round.needs();
-            round = round.next();
+            round = new HealingRound();
         }
     }
 

@@ -1,27 +1,43 @@
 package org.keelfs.metadata.heal;
 
+import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.Deque;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
-import org.keelfs.metadata.placement.MoveChooser.Obstacle;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.NodeSet;
+import org.keelfs.namespace.NodeSetCount;
+import org.keelfs.namespace.NodeSetWalk;
 import org.keelfs.namespace.PackRow;
+import org.keelfs.namespace.Tables;
 
 /**
- * One walk over all chunks, and the most urgent moves that it has found. The moves begin when the
- * walk is over. Pure.
- *
- * <p>A round may find more moves than it can keep. The next round then goes on behind the last one
- * that was kept, and walks only until it has enough moves that are as urgent. So the chunks are not
- * walked anew for each few thousand moves: a walk over ten million takes two minutes.
+ * One search for moves. A round begins with a count of the census, and sorts the replica sets by
+ * their urgency. The index by node set then gives the chunks of those sets that need a move, as
+ * fast as the moves are taken. No other chunk is read. Confined to the service's executor.
  */
 final class HealingRound {
-    /** Moves of one round. The next round finds the rest. */
+    /** Moves that wait to be taken: enough for several ticks. */
     static final int WISHES_MAX = 4_096;
+
+    /** Rows of one tick: some milliseconds of reading, and 10,000 moves a second. */
+    static final int TICK_ROWS = 1_024;
+
+    /** Sets that one tick sorts: some milliseconds. */
+    private static final int TICK_SETS = 4_096;
+
+    /** Equally urgent sets take turns with so many chunks, so that all their nodes copy. */
+    private static final int TURN_ROWS = 64;
 
     /** Pause before the next round while chunks are on their way or have to be tried again. */
     private static final long PAUSE_NS = 2_000_000_000L;
@@ -37,16 +53,20 @@ final class HealingRound {
                     Comparator.comparingInt(PendingMove::urgency)
                             .thenComparing(PendingMove::chunk));
 
-    /** The last move of the round before, or null if this round walks from the first chunk. */
-    private final @Nullable PendingMove behind;
+    /** The sets that need a move and have unread chunks, by their urgency. */
+    private final TreeMap<Integer, Deque<PendingSet>> sets = new TreeMap<>();
 
-    /** The last move of this round, or null if it has kept all moves that it could find. */
-    private @Nullable PendingMove cutAt;
+    /** Null until the count has come. */
+    private @Nullable Iterator<NodeSetCount> unsorted;
 
-    private long last;
-    private boolean walked;
+    private Iterator<Long> damaged = Collections.emptyIterator();
+    private boolean begun;
     private boolean unfinished;
     private boolean nodesChanged;
+
+    /** Whether the round has given up some sets, so that the next round sorts them anew. */
+    private boolean cut;
+
     private String needs = "";
 
     /**
@@ -56,70 +76,179 @@ final class HealingRound {
      */
     record PendingMove(int urgency, ChunkId chunk) {}
 
-    /** A round that walks from the first chunk. */
-    HealingRound() {
-        behind = null;
+    /**
+     * @param unread by the count
+     */
+    private record PendingSet(NodeSet nodeSet, NodeSetWalk walk, long unread) {}
+
+    /** What differs between chunks and packs. An urgency is NONE if nothing has to move. */
+    private interface Judge {
+        int urgency(NodeSet nodeSet);
+
+        boolean canMove(NodeSet nodeSet);
+
+        /** Also NONE if the move cannot begin. Notes the help that it needs then. */
+        int urgency(Tables tables, long id);
     }
 
-    private HealingRound(PendingMove behind, String needs) {
-        this.behind = behind;
-        this.needs = needs;
-        last = behind.chunk().value();
-        // The chunks in front need another look.
-        unfinished = true;
+    /** Returns true once: the caller then asks the census for a count. */
+    boolean begin() {
+        boolean first = !begun;
+        begun = true;
+        return first;
     }
 
-    /** The round after this one. */
-    HealingRound next() {
-        return cutAt == null || nodesChanged ? new HealingRound() : new HealingRound(cutAt, needs);
+    /**
+     * @param damagedPacks need a look, whatever their node set is
+     */
+    void onCount(List<NodeSetCount> counted, Set<Long> damagedPacks) {
+        unsorted = counted.iterator();
+        damaged = damagedPacks.iterator();
     }
 
-    /** Whether this round ends a walk over all chunks. */
+    /** Whether this round ends a walk over all sets. */
     boolean endsWalk() {
-        return cutAt == null;
+        return !cut;
     }
 
-    /**
-     * A node has come or gone. Chunks that were left out may move now, so the next round walks all.
-     */
+    /** A node has come or gone, or a fragment is bad. Other moves may be more urgent now. */
     void onNodesChanged() {
-        nodesChanged = true;
+        nodesChanged |= begun;
+        unfinished |= begun;
     }
 
-    /** The last chunk that the walk has seen; 0 before the first one. */
-    long last() {
-        return last;
-    }
-
-    /** Whether the walk is over. */
+    /** Whether the sets are sorted, so that moves may begin. */
     boolean isWalked() {
-        return walked;
+        return unsorted != null && !unsorted.hasNext() && !damaged.hasNext();
     }
 
-    /**
-     * The next chunks.
-     *
-     * @param end whether there are no more
-     */
-    void onRows(List<ChunkRow> rows, boolean end, MoveChooser chooser) {
-        for (ChunkRow row : rows) {
-            if (canMove(row, chooser)) {
-                add(new PendingMove(chooser.urgency(row), row.id()));
-            }
-            last = row.id().value();
-        }
-        endStep(end);
+    /** Whether all moves of this round are found and taken. */
+    boolean isOver() {
+        return isWalked() && sets.isEmpty() && wishes.isEmpty();
     }
 
-    /** The same for a walk over packs. Their ids are drawn like those of chunks. */
-    void onPacks(List<PackRow> rows, boolean end, FragmentChooser chooser) {
-        for (PackRow row : rows) {
-            if (moveOf(row, chooser) instanceof FragmentChooser.FragmentMove move) {
-                add(new PendingMove(move.urgency(), new ChunkId(row.id())));
+    /** Finds the next moves of chunks. */
+    HealingRound findMoves(Tables tables, MoveChooser chooser) {
+        return find(
+                tables,
+                new Judge() {
+                    @Override
+                    public int urgency(NodeSet nodeSet) {
+                        ReplicaSet set = nodeSet.replicas();
+                        return chooser.mayFollow(set) ? MoveChooser.FILL : chooser.urgency(set);
+                    }
+
+                    @Override
+                    public boolean canMove(NodeSet nodeSet) {
+                        ReplicaSet set = nodeSet.replicas();
+                        return chooser.mayFollow(set)
+                                || chooser.obstacle(set) == MoveChooser.Obstacle.NONE;
+                    }
+
+                    @Override
+                    public int urgency(Tables from, long id) {
+                        return from.chunk(new ChunkId(id)) instanceof ChunkRow row
+                                        && HealingRound.this.canMove(row, chooser)
+                                ? chooser.urgency(row)
+                                : MoveChooser.NONE;
+                    }
+                });
+    }
+
+    /** The same for packs. Their ids are drawn like those of chunks. */
+    HealingRound findRebuilds(Tables tables, FragmentChooser chooser) {
+        return find(
+                tables,
+                new Judge() {
+                    @Override
+                    public int urgency(NodeSet nodeSet) {
+                        return urgencyOf(chooser.choose(nodeSet));
+                    }
+
+                    @Override
+                    public boolean canMove(NodeSet nodeSet) {
+                        return chooser.choose(nodeSet) instanceof FragmentChooser.FragmentMove move
+                                && move.target() != null;
+                    }
+
+                    @Override
+                    public int urgency(Tables from, long id) {
+                        return from.packs().pack(id) instanceof PackRow row
+                                ? urgencyOf(moveOf(row, chooser))
+                                : MoveChooser.NONE;
+                    }
+                });
+    }
+
+    private static int urgencyOf(FragmentChooser.@Nullable FragmentMove move) {
+        return move == null ? MoveChooser.NONE : move.urgency();
+    }
+
+    private HealingRound find(Tables tables, Judge judge) {
+        for (int i = 0; i < TICK_SETS && unsorted != null && unsorted.hasNext(); i++) {
+            NodeSetCount set = unsorted.next();
+            int urgency = judge.urgency(set.nodeSet());
+            if (urgency < MoveChooser.NONE) {
+                add(
+                        urgency,
+                        new PendingSet(
+                                set.nodeSet(),
+                                new NodeSetWalk(List.of(set.nodeSet())),
+                                set.count()));
             }
-            last = row.id();
         }
-        endStep(end);
+        int rows = 0;
+        for (; rows < TICK_ROWS && damaged.hasNext(); rows++) {
+            look(tables, judge, damaged.next());
+        }
+        while (rows < TICK_ROWS && isWalked() && wantsMore()) {
+            rows += takeTurn(tables, judge);
+        }
+        if (nodesChanged && isWalked() && !wishes.isEmpty() && !sets.isEmpty()) {
+            sets.clear();
+            cut = true;
+        }
+        return this;
+    }
+
+    private void add(int urgency, PendingSet set) {
+        sets.computeIfAbsent(urgency, _ -> new ArrayDeque<>()).add(set);
+    }
+
+    private boolean wantsMore() {
+        return !sets.isEmpty()
+                && (wishes.size() < WISHES_MAX || sets.firstKey() < wishes.first().urgency());
+    }
+
+    /** Reads some chunks of the most urgent set. Returns the cost in rows. */
+    private int takeTurn(Tables tables, Judge judge) {
+        var first = sets.firstEntry();
+        PendingSet set = first.getValue().remove();
+        if (first.getValue().isEmpty()) {
+            sets.remove(first.getKey());
+        }
+        int urgency = judge.urgency(set.nodeSet);
+        if (urgency >= MoveChooser.NONE) {
+            return 1;
+        }
+        // One chunk of a set that cannot move is enough to name the help.
+        boolean canMove = judge.canMove(set.nodeSet);
+        List<Long> ids = set.walk.next(tables.nodeSets(), canMove ? TURN_ROWS : 1);
+        ids.forEach(id -> look(tables, judge, id));
+        long unread = set.unread - ids.size();
+        if (set.walk.isOver()) {
+            unfinished |= unread > 0; // A chunk has left since the count, perhaps for a new set.
+        } else if (canMove) {
+            add(urgency, new PendingSet(set.nodeSet, set.walk, unread));
+        }
+        return 1 + ids.size();
+    }
+
+    private void look(Tables tables, Judge judge, long id) {
+        int urgency = judge.urgency(tables, id);
+        if (urgency < MoveChooser.NONE) {
+            wishes.add(new PendingMove(urgency, new ChunkId(id)));
+        }
     }
 
     /**
@@ -140,35 +269,22 @@ final class HealingRound {
         needs = help;
     }
 
-    private void add(PendingMove wish) {
-        wishes.add(wish);
-        if (wishes.size() > WISHES_MAX) {
-            wishes.pollLast();
-            cutAt = wishes.last();
-            unfinished = true;
-        }
-    }
-
-    private void endStep(boolean end) {
-        walked = end || (behind != null && cutAt != null && cutAt.urgency() <= behind.urgency());
-    }
-
     /** Whether a replica has to move and can. Notes the help that the chunk needs. */
     boolean canMove(ChunkRow row, MoveChooser chooser) {
         int urgency = chooser.urgency(row);
         if (urgency >= MoveChooser.NONE) {
             return false;
         }
-        Obstacle obstacle = chooser.obstacle(row);
-        if (obstacle == Obstacle.NO_MAJORITY) {
+        MoveChooser.Obstacle obstacle = chooser.obstacle(row);
+        if (obstacle == MoveChooser.Obstacle.NO_MAJORITY) {
             needs = "a node with another replica of " + row.id() + " has to come back";
-        } else if (obstacle == Obstacle.NO_TARGET && urgency < MoveChooser.RACK) {
+        } else if (obstacle == MoveChooser.Obstacle.NO_TARGET && urgency < MoveChooser.RACK) {
             needs = "one more storage node with free space is needed";
         }
-        return obstacle == Obstacle.NONE;
+        return obstacle == MoveChooser.Obstacle.NONE;
     }
 
-    /** The most urgent wish that is left, or null. */
+    /** The most urgent wish that is found and left, or null. */
     @Nullable PendingMove first() {
         return wishes.isEmpty() ? null : wishes.first();
     }
@@ -194,7 +310,7 @@ final class HealingRound {
 
     /** Until the next round. */
     long pauseNs() {
-        if (cutAt != null) {
+        if (cut) {
             return 0;
         }
         if (unfinished) {

@@ -17,6 +17,7 @@ import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
@@ -35,12 +36,6 @@ import org.slf4j.LoggerFactory;
 public final class PackHealer {
     private static final Logger LOG = LoggerFactory.getLogger(PackHealer.class);
 
-    /** Rows of one step: a millisecond of reading. */
-    private static final int STEP_ROWS = 256;
-
-    /** Steps of one tick. */
-    private static final int STEPS = 8;
-
     /** Packs of one tick that are looked at again to begin their rebuild. */
     private static final int TRIES = 64;
 
@@ -58,6 +53,7 @@ public final class PackHealer {
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final ServiceContext context;
     private final NodeTable nodes;
+    private final ReplicaCensus census;
     private final HealingProgress progress;
     private final Runnable onSettled;
     private final RebuildDriver driver;
@@ -77,6 +73,7 @@ public final class PackHealer {
     PackHealer(
             ServiceContext context,
             NodeTable nodes,
+            ReplicaCensus census,
             NodeLinks links,
             CapabilityIssuer issuer,
             Epochs epochs,
@@ -84,10 +81,11 @@ public final class PackHealer {
             Runnable onSettled) {
         this.context = context;
         this.nodes = nodes;
+        this.census = census;
         this.progress = progress;
         this.onSettled = onSettled;
         this.driver = new RebuildDriver(context, nodes, links, issuer, epochs, this::markBad);
-        this.rollCall = new FragmentRollCall(context, nodes, links, issuer, this::markBad);
+        this.rollCall = new FragmentRollCall(context, nodes, census, links, issuer, this::markBad);
         this.dueNs = context.clock().nanoTime();
     }
 
@@ -124,9 +122,7 @@ public final class PackHealer {
 
     /** The present walk may be past the packs that have changed. */
     private void lookAgain() {
-        if (round.last() != 0 || round.isWalked()) {
-            round.retrySoon();
-        }
+
         round.onNodesChanged();
         dueNs = context.clock().nanoTime();
     }
@@ -150,7 +146,7 @@ public final class PackHealer {
         bytesPerSecond = newBytesPerSecond;
     }
 
-    /** Whether the last walk over all packs has found nothing that can be rebuilt. */
+    /** Whether the last round has found nothing that can be rebuilt. */
     boolean isSettled() {
         return settled;
     }
@@ -172,13 +168,11 @@ public final class PackHealer {
             return;
         }
         FragmentChooser chooser = chooser();
-        for (int step = 0; step < STEPS && !round.isWalked(); step++) {
-            var rows =
-                    context.log()
-                            .read(tables -> tables.packs().packsAfter(round.last(), STEP_ROWS));
-            round.onPacks(rows, rows.size() < STEP_ROWS, chooser);
+        HealingRound present = round;
+        if (present.begin()) {
+            census.afterNextCount(count -> present.onCount(count.packSets(), count.damagedPacks()));
         }
-        if (round.isWalked()) {
+        if (context.log().read(tables -> present.findRebuilds(tables, chooser)).isWalked()) {
             beginRebuilds(chooser, nowNs);
         }
     }
@@ -206,7 +200,7 @@ public final class PackHealer {
             begin(wish.chunk().value(), chooser, nowNs);
             wish = round.first();
         }
-        if (wish == null) {
+        if (round.isOver()) {
             endRound(nowNs);
         }
     }
@@ -216,7 +210,7 @@ public final class PackHealer {
         settled = !round.isUnfinished();
         dueNs = nowNs + round.pauseNs();
         neededBefore = round.needs();
-        round = round.next();
+        round = new HealingRound();
         if (settled && neededBefore.isEmpty()) {
             failed.clear();
         }
@@ -289,6 +283,7 @@ public final class PackHealer {
     /** A small fragment is rebuilt in milliseconds. So the next one does not wait for a tick. */
     private void onRebuilt(long pack, long bytes) {
         failed.remove(pack);
+        rollCall.onRebuilt(pack);
         progress.onMoved(bytes);
         if (bytesPerSecond != 0 && round.isWalked() && !context.log().read(Restores::isPending)) {
             beginRebuilds(chooser(), context.clock().nanoTime());

@@ -1,6 +1,7 @@
 package org.keelfs.metadata.nodes;
 
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.SequencedSet;
 import java.util.function.Predicate;
 import org.keelfs.model.ChunkId;
@@ -29,6 +30,11 @@ public final class BadFragments {
 
     public boolean contains(ChunkId fragment) {
         return fragments.contains(fragment);
+    }
+
+    /** A copy. */
+    List<ChunkId> all() {
+        return List.copyOf(fragments);
     }
 
     public void remove(ChunkId fragment) {

@@ -334,8 +334,8 @@ public final class NodeTable {
 
     /**
      * Living nodes that may have missed writes, so that their replicas have to be compared with the
-     * others: those that were away, and each one once a day. A comparison walks over all chunks, so
-     * the server waits a moment for other nodes that have just come back.
+     * others: those that were away, and each one once a day. Nodes share many chunks, so the server
+     * waits a moment for other nodes that have just come back.
      */
     public Set<NodeId> toCompare(long nowNs) {
         Set<NodeId> due = new LinkedHashSet<>();

@@ -2,51 +2,32 @@ package org.keelfs.metadata.nodes;
 
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
-import org.keelfs.base.Clock;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Futures;
 import org.keelfs.metadata.log.MetadataLog;
-import org.keelfs.metadata.placement.MoveChooser;
-import org.keelfs.model.ChunkId;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.model.NodeId;
-import org.keelfs.namespace.ChunkRow;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Counts, again and again, how many chunks have their replicas on which nodes, a few rows at a
- * time. The result is combined with the live nodes when a caller asks. Confined to the service's
- * executor.
+ * Counts, again and again, how many chunks have their replicas on which nodes ({@link
+ * CensusCount}). The result is combined with the live nodes when a caller asks. Confined to the
+ * service's executor.
  */
 public final class ReplicaCensus {
-    /** Rows of one step: a millisecond of reading. */
-    private static final int STEP_ROWS = 1_024;
-
-    /** Steps of one tick while a caller waits for the result. */
-    private static final int HURRIED_STEPS = 16;
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaCensus.class);
 
     /** Pause between two counts. */
     private static final long PAUSE_NS = 5_000_000_000L;
-
-    /**
-     * The nodes that have the replicas of some chunks.
-     *
-     * @param whole nodes that did not lose their replica
-     * @param nonVoting the other nodes. Their replicas may be all that is left
-     * @param size of the replica set
-     */
-    private record WholeReplicas(List<NodeId> whole, List<NodeId> nonVoting, int size) {
-        boolean has(NodeId node) {
-            return whole.contains(node) || nonVoting.contains(node);
-        }
-
-        int left(Predicate<NodeId> usable) {
-            return (int) whole.stream().filter(usable).count();
-        }
-    }
 
     /**
      * The chunks that the cluster would lose without a node.
@@ -64,113 +45,80 @@ public final class ReplicaCensus {
      * @param hosts of the others, chunks with two replicas on one host, although there are enough
      *     hosts
      */
-    public record Crowded(long racks, long hosts) {
-        private Crowded with(int urgency) {
-            return new Crowded(
-                    racks + (urgency == MoveChooser.RACK ? 1 : 0),
-                    hosts + (urgency == MoveChooser.HOST ? 1 : 0));
-        }
-    }
+    public record Crowded(long racks, long hosts) {}
 
-    private final MetadataLog log;
+    private final ServiceContext context;
     private final NodeTable nodes;
-    private final Clock clock;
-    private final PackCensus packs;
-    private Map<WholeReplicas, Long> counted = Map.of();
-    private Map<WholeReplicas, Long> counting = new HashMap<>();
-    private Crowded crowded = new Crowded(0, 0);
-    private Crowded crowding = new Crowded(0, 0);
-    private ChunkId last = new ChunkId(0);
+    private final Executor thread;
+
+    /** Actions that wait for a count which has not begun yet. */
+    private final List<Consumer<CensusCount>> waiting = new ArrayList<>();
+
+    private CensusCount counted;
     private long dueNs;
+    private boolean counting;
     private boolean complete;
 
-    /** Actions that wait for the end of the next full count. */
-    private final List<Runnable> waiting = new ArrayList<>();
-
-    private List<Runnable> served = List.of();
-
-    public ReplicaCensus(MetadataLog log, NodeTable nodes, Clock clock) {
-        this.log = log;
+    /**
+     * @param thread runs the counts, so that programs do not wait for them
+     */
+    public ReplicaCensus(ServiceContext context, NodeTable nodes, Executor thread) {
+        this.context = context;
         this.nodes = nodes;
-        this.clock = clock;
-        this.packs = new PackCensus(log, nodes, clock);
-        this.dueNs = clock.nanoTime();
+        this.thread = thread;
+        this.dueNs = context.clock().nanoTime();
+        this.counted = new CensusCount(nodes, dueNs);
     }
 
-    /** Counts the next rows. */
+    /** Begins the next count when it is due. */
     public void tick() {
-        long nowNs = clock.nanoTime();
-        if (isAwaited()) {
-            for (int step = 0; step < HURRIED_STEPS && isAwaited(); step++) {
-                step(nowNs);
-            }
-        } else if (nowNs - dueNs >= 0) {
-            step(nowNs);
+        if (context.clock().nanoTime() - dueNs >= 0) {
+            maybeCount();
         }
-    }
-
-    /** The server needs the first count to tell whether all data is safe. */
-    private boolean isAwaited() {
-        return !complete || !waiting.isEmpty() || !served.isEmpty();
-    }
-
-    /** The packs come after the chunks. So a chunk that is packed meanwhile is not left out. */
-    private void step(long nowNs) {
-        if (packs.isCounting() || countChunks(nowNs)) {
-            packs.step();
-            if (!packs.isCounting()) {
-                endCount(nowNs);
-            }
-        }
-    }
-
-    /** Returns whether these were the last chunks. */
-    private boolean countChunks(long nowNs) {
-        if (last.value() == 0) {
-            served = List.copyOf(waiting);
-            waiting.clear();
-        }
-        List<ChunkRow> rows = log.read(tables -> tables.chunksAfter(last.value(), STEP_ROWS));
-        var chooser =
-                new MoveChooser(nodes.allNodes(nowNs), nodes.candidates(nowNs), Set.of(), Map.of());
-        for (ChunkRow row : rows) {
-            counting.merge(wholeReplicasOf(row), 1L, Long::sum);
-            crowding = crowding.with(chooser.urgency(row.replicas()));
-        }
-        if (rows.size() == STEP_ROWS) {
-            last = rows.getLast().id();
-        }
-        return rows.size() < STEP_ROWS;
-    }
-
-    private void endCount(long nowNs) {
-        counted = counting;
-        complete = true;
-        counting = new HashMap<>();
-        crowded = crowding;
-        crowding = new Crowded(0, 0);
-        last = new ChunkId(0);
-        dueNs = nowNs + PAUSE_NS;
-        var done = served;
-        served = List.of();
-        done.forEach(Runnable::run);
-    }
-
-    private WholeReplicas wholeReplicasOf(ChunkRow row) {
-        List<NodeId> whole = new ArrayList<>(row.replicas().size());
-        List<NodeId> nonVoting = new ArrayList<>(0);
-        for (NodeId id : row.replicas().nodes()) {
-            NodeTable.Node node = nodes.node(id);
-            if (node != null) {
-                (node.row().nonVoting().covers(row.membersSince()) ? nonVoting : whole).add(id);
-            }
-        }
-        return new WholeReplicas(whole, nonVoting, row.replicas().size());
     }
 
     /** Runs the action when all present chunks have been counted. */
-    public void afterNextCount(Runnable action) {
+    public void afterNextCount(Consumer<CensusCount> action) {
         waiting.add(action);
+        maybeCount();
+    }
+
+    private void maybeCount() {
+        if (counting) {
+            return;
+        }
+        counting = true;
+        var served = List.copyOf(waiting);
+        waiting.clear();
+        var count = new CensusCount(nodes, context.clock().nanoTime());
+        MetadataLog log = context.log();
+        // The count reads committed rows, and a caller has to see all that was done before its
+        // call.
+        var committed = served.isEmpty() ? CompletableFuture.completedFuture(0L) : log.syncRead();
+        var _ =
+                committed
+                        .thenApplyAsync(_ -> log.readCommitted(count::read), thread)
+                        .whenComplete(
+                                (_, failure) ->
+                                        context.executor()
+                                                .execute(() -> onCounted(count, served, failure)));
+    }
+
+    private void onCounted(
+            CensusCount count, List<Consumer<CensusCount>> served, @Nullable Throwable failure) {
+        counting = false;
+        dueNs = context.clock().nanoTime() + PAUSE_NS;
+        if (failure != null) {
+            LOG.warn("Counting the chunks has failed: {}", Futures.cause(failure).toString());
+            waiting.addAll(served);
+            return;
+        }
+        counted = count;
+        complete = true;
+        served.forEach(action -> action.accept(count));
+        if (!waiting.isEmpty()) {
+            maybeCount();
+        }
     }
 
     /** Whether all chunks were counted since the server started. */
@@ -188,60 +136,48 @@ public final class ReplicaCensus {
 
     /** How many chunks miss replicas, those with the fewest first. */
     public SortedMap<Short, Long> shortOfReplicas() {
-        long nowNs = clock.nanoTime();
+        long nowNs = context.clock().nanoTime();
         SortedMap<Short, Long> chunks =
                 new TreeMap<>(Comparator.comparingInt(Short::left).thenComparing(Short::of));
-        counted.forEach(
-                (replicas, count) -> {
-                    int left = replicas.left(node -> nodes.answers(node, nowNs));
-                    if (left < replicas.size) {
-                        chunks.merge(new Short(left, replicas.size), count, Long::sum);
-                    }
-                });
+        for (NodeSetShare share : counted.chunks) {
+            int left = share.left(node -> nodes.answers(node, nowNs));
+            if (left < share.size()) {
+                chunks.merge(new Short(left, share.size()), share.count(), Long::sum);
+            }
+        }
         return chunks;
     }
 
     /** Chunks that have no majority, because too many of their replicas are non-voting. */
     public long nonVotingChunks() {
-        return counted.entrySet().stream()
-                .filter(each -> 2 * each.getKey().nonVoting.size() >= each.getKey().size)
-                .mapToLong(Map.Entry::getValue)
-                .sum();
+        return count(each -> 2 * each.impaired().size() >= each.size());
     }
 
-    /** The packs of the last full count. */
+    private long count(Predicate<NodeSetShare> which) {
+        return NodeSetShare.sum(counted.chunks, which);
+    }
+
+    /** The packs of the last count. */
     public PackCensus packs() {
-        return packs;
+        return new PackCensus(counted, nodes, context.clock());
     }
 
-    /** As of the last full count. */
+    /** As of the last count. */
     public Crowded crowded() {
-        return crowded;
+        return new Crowded(counted.crowdedRacks, counted.crowdedHosts);
     }
 
     /** Chunks on this node that have a replica on each of the targets already. */
     public long withoutTarget(NodeId drained, Set<NodeId> targets) {
-        return counted.entrySet().stream()
-                .filter(each -> each.getKey().has(drained))
-                .filter(each -> targets.stream().allMatch(each.getKey()::has))
-                .mapToLong(Map.Entry::getValue)
-                .sum();
+        return count(each -> each.has(drained) && targets.stream().allMatch(each::has));
     }
 
     /** The loss that removing this node would cause. Only replicas on usable nodes count. */
     public Loss lossOf(NodeId removed, Set<NodeId> usable) {
-        long held = 0;
-        long withoutMajority = 0;
-        long lost = 0;
-        for (var entry : counted.entrySet()) {
-            WholeReplicas replicas = entry.getKey();
-            if (replicas.has(removed)) {
-                int left = replicas.left(node -> !node.equals(removed) && usable.contains(node));
-                held += entry.getValue();
-                withoutMajority += left < replicas.size / 2 + 1 ? entry.getValue() : 0;
-                lost += left == 0 ? entry.getValue() : 0;
-            }
-        }
-        return new Loss(held, withoutMajority, lost);
+        Predicate<NodeId> stays = node -> !node.equals(removed) && usable.contains(node);
+        return new Loss(
+                count(each -> each.has(removed)),
+                count(each -> each.has(removed) && each.left(stays) <= each.size() / 2),
+                count(each -> each.has(removed) && each.left(stays) == 0));
     }
 }

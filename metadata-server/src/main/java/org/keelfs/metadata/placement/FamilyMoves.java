@@ -5,6 +5,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
 
 /**
@@ -26,6 +27,13 @@ public final class FamilyMoves {
 
     MoveChooser.@Nullable Move of(ChunkRow row) {
         return begun.get(row.keyId());
+    }
+
+    /** Whether chunks on these nodes may have to follow their family. */
+    boolean concern(ReplicaSet replicas) {
+        return begun.values().stream()
+                .anyMatch(
+                        move -> replicas.contains(move.out()) && !replicas.contains(move.target()));
     }
 
     /** Number of families on their way. */

@@ -14,6 +14,8 @@ import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.Fragment;
+import org.keelfs.namespace.NodeSet;
+import org.keelfs.namespace.PackForm;
 import org.keelfs.namespace.PackRow;
 
 /**
@@ -81,6 +83,18 @@ public final class FragmentChooser {
                     .orElse(due.getFirst());
         }
         return fragments.stream().allMatch(this::isGood) ? improve(pack) : null;
+    }
+
+    /** The same for all packs on these nodes that have no bad fragment. */
+    public @Nullable FragmentMove choose(NodeSet nodeSet) {
+        byte[] none = {};
+        List<Fragment> fragments =
+                nodeSet.nodes().stream()
+                        .map(node -> new Fragment(new ChunkId(0), node, 0, none))
+                        .toList();
+        return choose(
+                new PackRow(
+                        0, 0, 0, 0, new PackForm(nodeSet.code(), 0, 0, none, none), fragments, 0));
     }
 
     private boolean isAlive(Fragment fragment) {

@@ -127,6 +127,11 @@ public final class MoveChooser {
         return families.count() < familiesMax ? urgency : NONE;
     }
 
+    /** Whether some chunks on these nodes may have to follow their family to an emptier disk. */
+    public boolean mayFollow(ReplicaSet replicas) {
+        return urgency(replicas) >= FILL && families.concern(replicas);
+    }
+
     /** The move by which a chunk follows its family, or null. */
     private @Nullable Move following(ChunkRow row) {
         Move move = families.of(row);

@@ -124,7 +124,7 @@ public final class NodeOrders {
             boolean asks,
             Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
         census.afterNextCount(
-                () -> {
+                _ -> {
                     CompletableFuture<Set<NodeId>> answering =
                             asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
                     CallAnswers.send(

@@ -444,9 +444,9 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
                 if (bound != null) {
                     bounded.setIterateUpperBound(bound);
                 }
-                // Walks over all chunks never end. They would push the rows of programs out of the
-                // cache.
-                bounded.setFillCache(bound != null || family != Family.CHUNK);
+                // Walks over chunks would push the rows of programs out of the cache.
+                bounded.setFillCache(
+                        family != Family.NODE_SET && (bound != null || family != Family.CHUNK));
                 try (RocksIterator at = db.newIterator(handle(family), bounded)) {
                     at.seek(from);
                     while (at.isValid() && visitor.visit(at.key(), at.value())) {

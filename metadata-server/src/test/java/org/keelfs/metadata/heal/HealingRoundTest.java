@@ -2,7 +2,6 @@ package org.keelfs.metadata.heal;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
@@ -10,52 +9,53 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
+import org.keelfs.metadata.nodes.CountedTables;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.metadata.placement.FamilyMoves;
+import org.keelfs.metadata.placement.FragmentChooser;
 import org.keelfs.metadata.placement.MoveChooser;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.NodeSetCount;
 
-/** Which chunks a healer begins with. */
+/** Which chunks a healer begins with, and how many rows it reads for them. */
 class HealingRoundTest {
-    private final HealingRound round = new HealingRound();
+    private static final Set<NodeId> LEAVING = Set.copyOf(CountedTables.set(1, 2, 3).nodes());
 
     /** Nodes 1 and 2 are lost, node 3 drains, and nodes 4 and 5 share a rack. */
-    private static MoveChooser chooser() {
-        var nodes =
-                IntStream.rangeClosed(1, 8)
-                        .mapToObj(
-                                i ->
-                                        new Candidate(
-                                                new NodeId(i),
-                                                "r" + (i == 5 ? 4 : i),
-                                                "",
-                                                1L << 40,
-                                                0,
-                                                0,
-                                                i > 2))
-                        .toList();
-        Set<NodeId> leaving = Set.of(new NodeId(1), new NodeId(2), new NodeId(3));
-        return new MoveChooser(
-                nodes,
-                nodes.stream().filter(node -> !leaving.contains(node.node())).toList(),
-                leaving,
-                Map.of());
+    private static final List<Candidate> ALL =
+            IntStream.rangeClosed(1, 8)
+                    .mapToObj(
+                            i ->
+                                    new Candidate(
+                                            new NodeId(i),
+                                            "r" + (i == 5 ? 4 : i),
+                                            "",
+                                            1L << 40,
+                                            0,
+                                            0,
+                                            i > 2))
+                    .toList();
+
+    private static final List<Candidate> USABLE = ALL.subList(3, 8);
+
+    private final CountedTables rows = new CountedTables();
+    private final MoveChooser chooser = new MoveChooser(ALL, USABLE, LEAVING, Map.of());
+    private final HealingRound round = new HealingRound();
+
+    private void count(Long... damagedPacks) {
+        List<NodeSetCount> sets = new ArrayList<>();
+        rows.tables.nodeSets().forEachCount(sets::add);
+        assertTrue(round.begin());
+        round.onCount(sets, Set.of(damagedPacks));
+        var _ = rows.takeReads();
     }
 
-    private static ChunkRow chunk(long id, int... nodes) {
-        var set = new ReplicaSet(IntStream.of(nodes).mapToObj(NodeId::new).toList());
-        return ChunkRow.created(new ChunkId(id), new InodeId(1), id, 1, new byte[0], set, 0);
-    }
-
-    private List<Long> order() {
-        return order(round);
-    }
-
-    private static List<Long> order(HealingRound round) {
+    private List<Long> take() {
         var order = new ArrayList<Long>();
         for (var wish = round.first(); wish != null; wish = round.first()) {
             order.add(wish.chunk().value());
@@ -64,95 +64,136 @@ class HealingRoundTest {
         return order;
     }
 
+    private List<Long> tick() {
+        var _ = round.findMoves(rows.tables, chooser);
+        return take();
+    }
+
+    private List<Long> order() {
+        var order = new ArrayList<Long>();
+        while (!round.isOver()) {
+            order.addAll(tick());
+        }
+        return order;
+    }
+
     @Test
     void chunksWithTheFewestLivingReplicasComeFirst() {
-        round.onRows(
-                List.of(chunk(1, 4, 5, 6), chunk(2, 6, 7, 8), chunk(3, 3, 7, 8), chunk(4, 1, 7, 8)),
-                false,
-                chooser());
-        assertFalse(round.isWalked());
-        assertEquals(4, round.last());
-        round.onRows(List.of(chunk(5, 1, 2, 6, 7, 8), chunk(6, 2, 6, 7)), true, chooser());
-        assertTrue(round.isWalked());
+        rows.addChunks(1, 1, 4, 5, 6);
+        rows.addChunks(2, 1, 6, 7, 8);
+        rows.addChunks(3, 1, 3, 7, 8);
+        rows.addChunks(4, 1, 1, 7, 8);
+        rows.addChunks(5, 1, 1, 2, 6, 7, 8);
+        rows.addChunks(6, 1, 2, 6, 7);
+        assertEquals(List.of(), tick());
+        assertFalse(round.isOver(), "no count has come");
+        count();
         assertEquals(List.of(4L, 6L, 3L, 5L, 1L), order());
     }
 
     @Test
-    void theMostUrgentOnesStayWhenThereAreTooMany() {
-        var rows = new ArrayList<ChunkRow>();
-        for (int i = 1; i <= HealingRound.WISHES_MAX; i++) {
-            rows.add(chunk(i, 3, 7, 8));
-        }
-        round.onRows(rows, false, chooser());
-        long quiet = round.pauseNs();
-        round.onRows(List.of(chunk(9_000, 1, 7, 8)), true, chooser());
-        assertTrue(round.pauseNs() < quiet, "the next round has to find the one that is left out");
-        List<Long> order = order();
-        assertEquals(HealingRound.WISHES_MAX, order.size());
-        assertEquals(9_000, order.getFirst());
+    void onlyTheChunksThatMoveAreRead() {
+        rows.addChunks(1, 5_000, 6, 7, 8);
+        rows.addChunks(10_000, 5_000, 3, 7, 8);
+        rows.addChunks(20_000, 1_000, 1, 7, 8);
+        rows.addChunks(30_000, 1_000, 2, 7, 8);
+        count();
+        List<Long> order = new ArrayList<>(tick());
+        assertTrue(order.size() >= 600, "a tick feeds twice 3,000 moves a second");
+        assertTrue(order.containsAll(List.of(20_000L, 30_000L)), "equally urgent sets take turns");
+        order.addAll(order());
+        assertEquals(7_000, Set.copyOf(order).size());
+        assertTrue(order.stream().limit(2_000).allMatch(id -> id >= 20_000), "lost replicas first");
+        assertEquals(2 * 7_000, rows.takeReads(), "an entry and a row for each move");
+    }
+
+    @Test
+    void theSearchWaitsForTheMoves() {
+        rows.addChunks(1, 2 * HealingRound.WISHES_MAX, 1, 7, 8);
+        count();
+        IntStream.range(0, 20)
+                .forEach(_ -> assertTrue(round.findMoves(rows.tables, chooser).isWalked()));
+        assertEquals(HealingRound.WISHES_MAX, take().size());
+        assertFalse(round.isOver());
     }
 
     /** Nodes 1 and 2 were a majority of these chunks. They must not keep the others waiting. */
     @Test
     void chunksThatCannotMoveLeaveRoomForTheOthers() {
-        var rows = new ArrayList<ChunkRow>();
-        for (int i = 1; i <= HealingRound.WISHES_MAX; i++) {
-            rows.add(chunk(i, 1, 2, 8));
-        }
-        rows.add(chunk(9_000, 1, 7, 8));
-        round.onRows(rows, true, chooser());
-        assertEquals(List.of(9_000L), order());
+        rows.addChunks(1, HealingRound.WISHES_MAX, 1, 2, 8);
+        rows.addChunks(9_000, 1, 1, 7, 8);
+        count();
+        assertEquals(List.of(9_000L), tick());
+        assertEquals(4, rows.takeReads());
         assertTrue(round.needs().contains("has to come back"), round.needs());
-    }
-
-    /** Each third chunk has a lost replica, and each other third a draining one. */
-    @Test
-    void manyMovesTakeFewWalks() {
-        int count = 60 * HealingRound.WISHES_MAX;
-        var rows = new ArrayList<ChunkRow>();
-        for (long id = 1; id <= count; id++) {
-            rows.add(chunk(id, new int[] {1, 3, 6}[(int) (id % 3)], 7, 8));
-        }
-        var moved = new ArrayList<Long>();
-        long walked = 0;
-        for (HealingRound now = round; moved.size() < count / 3 * 2; now = now.next()) {
-            while (!now.isWalked()) {
-                var step =
-                        rows.subList((int) now.last(), (int) Math.min(now.last() + 1_024, count));
-                now.onRows(step, step.size() < 1_024, chooser());
-                walked += step.size();
-            }
-            assertTrue(walked < 6L * count, "a walk for each round");
-            for (long id : order(now)) {
-                rows.set((int) id - 1, chunk(id, 6, 7, 8));
-                moved.add(id);
-            }
-        }
-        assertTrue(
-                moved.stream().limit(count / 3).allMatch(id -> id % 3 == 0), "lost replicas first");
+        assertEquals(10_000_000_000L, round.pauseNs());
     }
 
     @Test
-    void theRoundAfterANodeHasComeBackLooksAtAllChunks() {
-        var rows = new ArrayList<>(List.of(chunk(1, 1, 2, 8)));
-        for (int i = 2; i <= 2 * HealingRound.WISHES_MAX; i++) {
-            rows.add(chunk(i, 1, 7, 8));
-        }
-        round.onRows(rows, true, chooser());
-        assertEquals(HealingRound.WISHES_MAX + 1, round.next().last());
-        assertFalse(round.next().needs().isEmpty(), "the first chunk still needs help");
+    void aNodeThatComesOrGoesEndsALongRound() {
+        rows.addChunks(1, 3 * HealingRound.TICK_ROWS, 1, 7, 8);
+        count();
         round.onNodesChanged();
-        assertEquals(0, round.next().last());
-        assertEquals("", round.next().needs());
+        assertFalse(tick().isEmpty());
+        assertTrue(round.isOver() && round.isUnfinished() && !round.endsWalk());
+        assertEquals(0, round.pauseNs());
+    }
+
+    /** Otherwise the healer would forget a store that still has a replica. */
+    @Test
+    void aChunkThatMovesToANewSetAfterTheCountGetsAnotherRound() {
+        rows.addChunks(1, 1, 1, 3, 8);
+        count();
+        rows.move(1, 2, 3, 7, 8);
+        assertEquals(List.of(), order());
+        assertTrue(round.isUnfinished());
+    }
+
+    @Test
+    void aChunkFollowsItsFamilyFromASetThatNeedsNoMove() {
+        var frozen =
+                ChunkRow.created(
+                                new ChunkId(1),
+                                new InodeId(1),
+                                0,
+                                1,
+                                new byte[0],
+                                CountedTables.set(6, 7, 8),
+                                0)
+                        .frozen();
+        rows.tables.putChunk(frozen);
+        rows.addChunks(2, 1, 6, 7, 8);
+        var families = new FamilyMoves();
+        families.onMove(frozen, new MoveChooser.Move(new NodeId(6), new NodeId(4)));
+        count();
+        var _ =
+                round.findMoves(
+                        rows.tables, new MoveChooser(ALL, USABLE, LEAVING, Map.of(), families));
+        assertEquals(List.of(1L), take());
+    }
+
+    @Test
+    void onlyDamagedPacksAndThoseOfLeavingNodesAreRead() {
+        LongStream.rangeClosed(1, 100).forEach(i -> rows.addPack(10 * i, 6, 7, 8));
+        rows.addPack(2_000, 3, 7, 8);
+        rows.addPack(2_010, 1, 2, 8);
+        count(50L);
+        var _ =
+                round.findRebuilds(
+                        rows.tables,
+                        new FragmentChooser(
+                                ALL, USABLE, LEAVING, Map.of(), new ChunkId(56)::equals));
+        assertEquals(List.of(50L, 2_000L), take());
+        assertEquals(5, rows.takeReads());
+        assertTrue(round.needs().contains("pack 2010"), round.needs());
     }
 
     @Test
     void withoutAnythingToMoveTheNextRoundIsFarAway() {
-        round.onRows(List.of(chunk(1, 6, 7, 8)), true, chooser());
-        assertNull(round.first());
+        rows.addChunks(1, 1, 6, 7, 8);
+        count();
+        assertEquals(List.of(), order());
         long idle = round.pauseNs();
-        round.onRows(List.of(chunk(2, 1, 2, 8)), true, chooser());
-        assertTrue(round.pauseNs() < idle);
         round.retrySoon();
         assertTrue(round.pauseNs() < idle / 100);
     }

@@ -11,6 +11,11 @@ public final class NodeRows {
 
     /** A node that has registered once, and serves. */
     public static NodeRow of(int number, String name) {
+        return of(number, name, NonVoting.NONE);
+    }
+
+    /** The same for a store that has lost some votes. */
+    static NodeRow of(int number, String name, NonVoting nonVoting) {
         return new NodeRow(
                 new NodeId(number),
                 new byte[16],
@@ -22,7 +27,7 @@ public final class NodeRows {
                 1,
                 1,
                 0,
-                NonVoting.NONE,
+                nonVoting,
                 List.of(),
                 false,
                 "",

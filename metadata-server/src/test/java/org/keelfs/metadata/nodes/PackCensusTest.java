@@ -23,6 +23,7 @@ import org.keelfs.layout.FragmentSwap;
 import org.keelfs.layout.FragmentSwaps;
 import org.keelfs.metadata.command.SwapFragmentCommand;
 import org.keelfs.metadata.log.LocalLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
@@ -33,7 +34,7 @@ import org.keelfs.namespace.PackRow;
 
 /** The census counts fragments, and follows a swap. */
 class PackCensusTest {
-    /** More than one step reads. */
+
     private static final int PACKS = 600;
 
     private static final byte[] HASH = {1};
@@ -90,7 +91,9 @@ class PackCensusTest {
     }
 
     private PackCensus count() {
-        var census = new ReplicaCensus(log, nodes, Clock.SYSTEM);
+        var census =
+                new ReplicaCensus(
+                        new ServiceContext(log, Runnable::run, Clock.SYSTEM), nodes, Runnable::run);
         census.tick();
         assertTrue(census.isComplete());
         return census.packs();

@@ -36,6 +36,7 @@ import org.keelfs.metadata.nodes.MissedWriteTracker;
 import org.keelfs.metadata.nodes.NodeArrival;
 import org.keelfs.metadata.nodes.NodeLinks;
 import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.restore.LogMarks;
 import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
@@ -137,8 +138,8 @@ final class SimTerm implements RpcHandler {
         var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
         var layouts = new Layouts(context, epochs, nodes, links, table, leases, issuer);
         var fencer = new Fencer(log, executor, links, issuer);
-        var healer =
-                new Healer(log, executor, clock, nodes, links, layouts, issuer, epochs, NEVER_MS);
+        var census = new ReplicaCensus(context, nodes, executor);
+        var healer = new Healer(context, nodes, census, links, layouts, issuer, epochs, NEVER_MS);
         var garbage =
                 new Garbage(
                         log,

@@ -1,0 +1,80 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.NodeSet;
+import org.keelfs.namespace.NodeSetWalk;
+import org.keelfs.namespace.Tables;
+
+/**
+ * The chunks that have a replica on some nodes, a page at a time. A chunk that moves meanwhile may
+ * escape the walk, and has a newer replica set then. So a second walk reads the chunks with newer
+ * sets. Confined to the check's thread.
+ */
+final class ChunksOfNodes {
+    private final MetadataLog log;
+    private final Set<NodeId> nodes;
+    private final LongSupplier lastEpoch;
+    private NodeSetWalk walk = new NodeSetWalk(List.of());
+    private long sinceMin;
+    private int walksLeft = 2;
+
+    /**
+     * @param lastEpoch the last epoch that the server has drawn
+     */
+    ChunksOfNodes(MetadataLog log, Set<NodeId> nodes, LongSupplier lastEpoch) {
+        this.log = log;
+        this.nodes = nodes;
+        this.lastEpoch = lastEpoch;
+    }
+
+    /** The next rows. Empty behind the last one. */
+    List<ChunkRow> next() {
+        List<ChunkRow> rows = List.of();
+        while (rows.isEmpty() && (!walk.isOver() || walksLeft > 0)) {
+            if (walk.isOver()) {
+                beginWalk();
+            }
+            rows =
+                    log.readCommitted(
+                            tables ->
+                                    walk.next(tables.nodeSets(), ReplicaQuery.CHUNKS_MAX).stream()
+                                            .map(id -> tables.chunk(new ChunkId(id)))
+                                            .filter(Objects::nonNull)
+                                            .toList());
+        }
+        return rows;
+    }
+
+    /**
+     * A repair commits a new set too. The upper bound keeps the walk from following its own
+     * repairs.
+     */
+    private void beginWalk() {
+        long sinceMax = lastEpoch.getAsLong();
+        walk = new NodeSetWalk(log.readCommitted(this::sets), sinceMin, sinceMax);
+        sinceMin = sinceMax + 1;
+        walksLeft--;
+    }
+
+    private List<NodeSet> sets(Tables tables) {
+        List<NodeSet> sets = new ArrayList<>();
+        tables.nodeSets()
+                .forEachCount(
+                        each -> {
+                            if (!each.nodeSet().isOfPacks()
+                                    && !Collections.disjoint(each.nodeSet().nodes(), nodes)) {
+                                sets.add(each.nodeSet());
+                            }
+                        });
+        return sets;
+    }
+}
