@@ -299,29 +299,20 @@ public final class GroupCommit implements AutoCloseable {
                 if (step != null) {
                     return begin(step);
                 }
-                if (first) {
-                    markOrWait();
+                long leftNs = unmarkedSinceNs + MARK_DELAY_NS - System.nanoTime();
+                if (!first || unmarkedSinceNs == 0) {
+                    (first ? firstWork : secondWork).await();
+                } else if (leftNs <= 0 && queue.isIdle()) {
+                    addMark();
+                    // A mark is not followed by another mark: an idle log stays as it is.
+                    unmarkedSinceNs = 0;
                 } else {
-                    secondWork.await();
+                    long _ = firstWork.awaitNanos(leftNs > 0 ? leftNs : MARK_DELAY_NS);
                 }
             }
             return null;
         } finally {
             lock.unlock();
-        }
-    }
-
-    @GuardedBy("lock")
-    private void markOrWait() throws InterruptedException {
-        long leftNs = unmarkedSinceNs + MARK_DELAY_NS - System.nanoTime();
-        if (unmarkedSinceNs == 0) {
-            firstWork.await();
-        } else if (leftNs <= 0 && queue.isIdle()) {
-            addMark();
-            // A mark is not followed by another mark: an idle log stays as it is.
-            unmarkedSinceNs = 0;
-        } else {
-            long _ = firstWork.awaitNanos(leftNs > 0 ? leftNs : MARK_DELAY_NS);
         }
     }
 
