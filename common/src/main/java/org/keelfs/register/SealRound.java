@@ -51,6 +51,7 @@ public class SealRound extends AskingRound<SealOutcome> {
 
         boolean silent;
         boolean installed;
+        boolean triedWithoutFixes;
         @Nullable StampMap stamps;
         @Nullable FixTransfer transfer;
 
@@ -174,9 +175,11 @@ public class SealRound extends AskingRound<SealOutcome> {
                 && digest != null
                 && installed().size() >= openingQuorum()
                 && (!awaitsJoining() || installed().containsAll(joining))) {
-            // With a hint, the promise itself seals a late replica.
+            // With a hint, the promise itself seals a late replica. Nodes get no hint for a
+            // change of the set.
+            boolean hinted = hint != null && voters.equals(grant.set());
             if (grant.mode() == ChunkGrant.Mode.SHARED
-                    || (grant.mode() == ChunkGrant.Mode.READ && hint == null)) {
+                    || (grant.mode() == ChunkGrant.Mode.READ && !hinted)) {
                 installAtLateReplicas(digest, out);
             }
             finish(new SealOutcome.Sealed(grant.epoch(), installed(), digest), out);
@@ -375,6 +378,20 @@ public class SealRound extends AskingRound<SealOutcome> {
         var peer = peer(node);
         boolean unheard = peer.promise == null && !peer.empty && voters.contains(node);
         if (peer.transfer != null || peer.installed || unheard) {
+            return;
+        }
+        if (!peer.triedWithoutFixes
+                && !voters.contains(node)
+                && hint != null
+                && hint.digest().equals(digest)) {
+            // The chunk is at rest, so the copy of a joining node is most likely complete. A node
+            // with other contents refuses this INSTALL.
+            peer.triedWithoutFixes = true;
+            begin(
+                    peer,
+                    FixTransfer.nothing(grant.chunk(), grant.epoch(), node, hint.digest(), times),
+                    nowNs,
+                    out);
             return;
         }
         learnContents(nowNs, out);

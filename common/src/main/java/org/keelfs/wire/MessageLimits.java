@@ -55,6 +55,15 @@ public final class MessageLimits {
     /** Ranges without a good copy that a node names of one chunk. It counts the others. */
     public static final int LOST_RUNS_MAX = 32;
 
+    /**
+     * Written sectors of a chunk that moves as one of many. Up to this size, the round trips and
+     * syncs of a move cost more than its bytes.
+     */
+    public static final int SMALL_CHUNK_SECTORS_MAX = 32;
+
+    /** Moves of small chunks at a time, in the whole cluster. One node may get all of them. */
+    public static final int SMALL_MOVES_MAX = 512;
+
     /** Orders to drop a chunk in one answer to a HEARTBEAT; 25 bytes each. */
     public static final int DROPS_MAX = 4_096;
 

@@ -10,6 +10,7 @@ import java.util.Deque;
 import java.util.Map;
 import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
@@ -66,7 +67,7 @@ public final class RunningNode implements AutoCloseable {
     /** Copies that wait for their turn. Their clients ask again every few seconds. */
     private static final int WAITING_COPIES_MAX = 256;
 
-    /** Chunks that come to this node at a time, and orders that wait. */
+    /** Large chunks that come to this node at a time, and orders that wait. */
     private static final int MOVERS = 4;
 
     private static final int WAITING_MOVES_MAX = 256;
@@ -199,6 +200,10 @@ public final class RunningNode implements AutoCloseable {
                         index,
                         scrubber,
                         worker("chunk-mover", MOVERS, WAITING_MOVES_MAX),
+                        worker(
+                                MessageLimits.SMALL_MOVES_MAX,
+                                WAITING_MOVES_MAX,
+                                Thread.ofVirtual().name("small-chunk-mover").factory()),
                         Thread.ofVirtual().name("chunk-sealer")::start,
                         node ->
                                 peers.connectToNode(
@@ -277,6 +282,10 @@ public final class RunningNode implements AutoCloseable {
 
     /** Threads for work that waits for the disk. */
     private ThreadPoolExecutor worker(String name, int threads, int waitingMax) {
+        return worker(threads, waitingMax, Thread.ofPlatform().name(name).daemon().factory());
+    }
+
+    private ThreadPoolExecutor worker(int threads, int waitingMax, ThreadFactory factory) {
         var worker =
                 new ThreadPoolExecutor(
                         threads,
@@ -284,11 +293,7 @@ public final class RunningNode implements AutoCloseable {
                         0,
                         TimeUnit.SECONDS,
                         new LinkedBlockingQueue<>(waitingMax),
-                        task -> {
-                            var thread = new Thread(task, name);
-                            thread.setDaemon(true);
-                            return thread;
-                        });
+                        factory);
         open.push(() -> stop(worker));
         return worker;
     }

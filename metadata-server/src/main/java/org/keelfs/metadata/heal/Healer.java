@@ -5,6 +5,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -43,10 +44,7 @@ import org.slf4j.LoggerFactory;
 public final class Healer {
     private static final Logger LOG = LoggerFactory.getLogger(Healer.class);
 
-    /** Moves at a time for each living node: one copies while another changes its set. */
-    private static final int MOVES_PER_NODE = 2;
-
-    /** Chunks of one tick that are looked at again to begin their move. */
+    /** Chunks that are looked at again in one batch, to begin their move. */
     private static final int TRIES = 64;
 
     /** Pause before another attempt for the same chunk. */
@@ -70,7 +68,7 @@ public final class Healer {
     private final FamilyMoves families = new FamilyMoves();
     private final HealingProgress progress = new HealingProgress();
 
-    private final Set<ChunkId> moving = new LinkedHashSet<>();
+    private final MoveWindow moving = new MoveWindow();
 
     /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
     private static final int ORDERS_MAX = 50_000;
@@ -238,6 +236,8 @@ public final class Healer {
         dropSpares();
         reviewLostRanges(nowNs);
         packs.tick(nowNs);
+        moving.resize(living.size(), bytesPerSecond);
+        beginLargeMoves(false, nowNs);
         if (bytesPerSecond == 0 || nowNs - dueNs < 0) {
             return;
         }
@@ -247,7 +247,7 @@ public final class Healer {
             census.afterNextCount(count -> present.onCount(count.chunkSets(), Set.of()));
         }
         if (log.read(tables -> present.findMoves(tables, chooser)).isWalked()) {
-            beginMoves(chooser, MOVES_PER_NODE * living.size(), nowNs);
+            beginMoves(chooser, nowNs);
         }
     }
 
@@ -262,9 +262,18 @@ public final class Healer {
 
     /** A small chunk moves in milliseconds. So the next move does not wait for a tick. */
     private void moveOn() {
-        if (bytesPerSecond != 0 && round.isWalked() && !log.read(Restores::isPending)) {
+        if (bytesPerSecond != 0 && !log.read(Restores::isPending)) {
             long nowNs = clock.nanoTime();
-            beginMoves(chooser(nowNs), quietMovesMax(), nowNs);
+            beginLargeMoves(true, nowNs);
+            if (round.isWalked() && moving.wantsBatch()) {
+                beginMoves(chooser(nowNs), nowNs);
+            }
+        }
+    }
+
+    private void beginLargeMoves(boolean quiet, long nowNs) {
+        while (bytesPerSecond != 0 && moving.takeLarge(quiet) instanceof ChunkId chunk) {
+            begin(chunk, chooser(nowNs), false, nowNs);
         }
     }
 
@@ -281,6 +290,7 @@ public final class Healer {
         if (!nowLeaving.equals(leaving)) {
             leaving = nowLeaving;
             packs.onLeaving(leaving);
+            moving.forgetWaiting();
             LOG.info("Nodes whose chunks move to other nodes: {}", leaving);
             neededBefore = "";
             round = new HealingRound();
@@ -288,16 +298,14 @@ public final class Healer {
         }
     }
 
-    private void beginMoves(MoveChooser chooser, int movesMax, long nowNs) {
+    private void beginMoves(MoveChooser chooser, long nowNs) {
         var wish = round.first();
         for (int tried = 0; tried < TRIES; tried++) {
-            // Disks get equally full without haste.
-            boolean fills = wish != null && wish.urgency() == MoveChooser.FILL;
-            if (wish == null || moving.size() >= (fills ? quietMovesMax() : movesMax)) {
+            if (wish == null || !moving.hasSmallPlace(wish.urgency() == MoveChooser.FILL)) {
                 break;
             }
             round.remove(wish);
-            begin(wish.chunk(), chooser, nowNs);
+            begin(wish.chunk(), chooser, true, nowNs);
             wish = round.first();
         }
         if (round.isOver()) {
@@ -316,11 +324,6 @@ public final class Healer {
             neededBefore = round.needs();
             round = new HealingRound();
         }
-    }
-
-    /** So few moves at a time keep the queues short in which programs wait. */
-    private int quietMovesMax() {
-        return (living.size() + 1) / 2;
     }
 
     /**
@@ -344,19 +347,23 @@ public final class Healer {
         }
     }
 
-    private void begin(ChunkId chunk, MoveChooser chooser, long nowNs) {
+    private void begin(ChunkId chunk, MoveChooser chooser, boolean small, long nowNs) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
         if (row == null || !round.canMove(row, chooser)) {
             return; // The chunk or the nodes have changed since the walk.
         }
         var move = Objects.requireNonNull(chooser.choose(row));
-        if (chooser.urgency(row) == MoveChooser.FILL) {
+        boolean fills = chooser.urgency(row) == MoveChooser.FILL;
+        if (fills) {
             families.onMove(row, move);
         }
         Long retry = retryNs.get(chunk);
-        boolean waits = moving.contains(chunk) || (retry != null && nowNs - retry < 0);
+        boolean waits =
+                moving.contains(chunk)
+                        || moving.waits(chunk)
+                        || (retry != null && nowNs - retry < 0);
         if (!waits && row.isMovable()) {
-            move(row, move);
+            move(row, move, small, fills);
             return;
         }
         round.retrySoon();
@@ -365,16 +372,31 @@ public final class Healer {
             var members =
                     row.replicas().nodes().stream().filter(node -> nodes.isAlive(node, nowNs));
             var open = Reseal.open(row.replicas(), members.findFirst().orElseThrow());
-            run(chunk, driver.change(row, open, bytesPerSecond), false);
+            run(chunk, driver.change(row, open, bytesPerSecond));
         }
     }
 
-    private void move(ChunkRow row, MoveChooser.Move move) {
+    private void move(ChunkRow row, MoveChooser.Move move, boolean small, boolean fills) {
         round.retrySoon();
         progress.begin(clock.nanoTime());
         nodes.notePlaced(new ReplicaSet(List.of(move.target())));
         var reseal = Reseal.move(row.replicas(), move.out(), move.target());
-        run(row.id(), driver.change(row, reseal, bytesPerSecond), true);
+        var order =
+                small
+                        ? driver.moveIfSmall(row, reseal, bytesPerSecond)
+                        : driver.change(row, reseal, bytesPerSecond).thenApply(OptionalLong::of);
+        moving.onBegun(row.id(), small);
+        var _ =
+                order.whenCompleteAsync(
+                        (bytes, failure) -> {
+                            end(row.id(), failure);
+                            if (failure == null) {
+                                bytes.ifPresentOrElse(
+                                        progress::onMoved, () -> moving.onLarge(row.id(), fills));
+                                moveOn();
+                            }
+                        },
+                        executor);
     }
 
     /**
@@ -389,7 +411,7 @@ public final class Healer {
                     new FsException(Errno.EAGAIN, "the chunk is being moved"));
         }
         var order = driver.change(row, reseal, bytesPerSecond == 0 ? NO_LIMIT : bytesPerSecond);
-        run(row.id(), order, false);
+        run(row.id(), order);
         return order;
     }
 
@@ -416,26 +438,17 @@ public final class Healer {
             Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
             sources.addAll(spares.getOrDefault(chunk, Set.of()));
             var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));
-            run(chunk, driver.repairSectors(all, node), false);
+            run(chunk, driver.repairSectors(all, node));
         }
     }
 
-    private void run(ChunkId chunk, CompletableFuture<Long> order, boolean moves) {
-        moving.add(chunk);
-        var _ =
-                order.whenCompleteAsync(
-                        (bytes, failure) -> {
-                            end(chunk, failure);
-                            if (failure == null && moves) {
-                                progress.onMoved(bytes);
-                                moveOn();
-                            }
-                        },
-                        executor);
+    private void run(ChunkId chunk, CompletableFuture<Long> order) {
+        moving.onBegun(chunk, false);
+        var _ = order.whenCompleteAsync((_, failure) -> end(chunk, failure), executor);
     }
 
     private void end(ChunkId chunk, @Nullable Throwable failure) {
-        moving.remove(chunk);
+        moving.onEnded(chunk);
         retryNs.remove(chunk);
         if (failure != null) {
             retryNs.put(chunk, clock.nanoTime() + RETRY_NS);

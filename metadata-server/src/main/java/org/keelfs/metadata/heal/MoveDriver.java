@@ -1,8 +1,13 @@
 package org.keelfs.metadata.heal;
 
 import com.google.protobuf.ByteString;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
@@ -25,6 +30,7 @@ import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.security.capability.CapabilityRights;
+import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.DropChunksRequest;
@@ -58,6 +64,12 @@ final class MoveDriver {
     private final CapabilityIssuer issuer;
     private final LostRanges lost;
 
+    /**
+     * Deletions that leave with the next task of the executor. Moves that end together share a
+     * call.
+     */
+    private final Map<NodeId, List<DropChunk>> drops = new HashMap<>();
+
     MoveDriver(
             MetadataLog log,
             Executor executor,
@@ -90,17 +102,47 @@ final class MoveDriver {
                 copied =
                         copied.thenComposeAsync(
                                 bytes ->
-                                        order(row, node, null, bytesPerSecond, COPY_TIMEOUT_MS)
+                                        order(
+                                                        row,
+                                                        node,
+                                                        null,
+                                                        copying(bytesPerSecond),
+                                                        COPY_TIMEOUT_MS)
                                                 .thenApply(reply -> bytes + reply.getBytes()),
                                 executor);
             }
         }
-        return copied.thenComposeAsync(bytes -> seal(row, reseal).thenApply(_ -> bytes), executor);
+        return copied.thenComposeAsync(
+                bytes -> seal(row, reseal, false).thenApply(_ -> bytes), executor);
+    }
+
+    /**
+     * The same for the move of one replica, if the chunk is small. Answers nothing for a large
+     * chunk, which stays as it is.
+     */
+    CompletableFuture<OptionalLong> moveIfSmall(ChunkRow row, Reseal move, long bytesPerSecond) {
+        return order(
+                        row,
+                        move.sealer(),
+                        null,
+                        copying(bytesPerSecond).setSmall(true),
+                        COPY_TIMEOUT_MS)
+                .thenComposeAsync(
+                        reply ->
+                                reply.getLarge()
+                                        ? CompletableFuture.completedFuture(OptionalLong.empty())
+                                        : seal(row, move, true)
+                                                .thenApply(_ -> OptionalLong.of(reply.getBytes())),
+                        executor);
+    }
+
+    private static MoveChunkRequest.Builder copying(long bytesPerSecond) {
+        return MoveChunkRequest.newBuilder().setBytesPerSecond(bytesPerSecond);
     }
 
     /** Brings the damaged sectors of a replica back from the other replicas. */
     CompletableFuture<Long> repairSectors(ChunkRow row, NodeId node) {
-        return order(row, node, null, 0, COPY_TIMEOUT_MS)
+        return order(row, node, null, copying(0), COPY_TIMEOUT_MS)
                 .thenApplyAsync(
                         reply -> {
                             if (reply.getLostSectors() > 0 && reply.getUnanswered()) {
@@ -113,7 +155,7 @@ final class MoveDriver {
     }
 
     /** Seals the chunk in a fresh epoch, and puts the new set into effect. */
-    private CompletableFuture<Void> seal(ChunkRow before, Reseal reseal) {
+    private CompletableFuture<Void> seal(ChunkRow before, Reseal reseal, boolean small) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
         // A rescue may rest on the row's digest, and must not follow another one.
         if (row == null
@@ -126,13 +168,18 @@ final class MoveDriver {
                     new FsException(Errno.EAGAIN, "the chunk has just changed"));
         }
         return layouts.drawForChange(row)
-                .thenComposeAsync(fresh -> sealIn(fresh, reseal), executor)
+                .thenComposeAsync(fresh -> sealIn(fresh, reseal, small), executor)
                 .whenCompleteAsync((_, _) -> layouts.endChange(row), executor);
     }
 
-    private CompletableFuture<Void> sealIn(ChunkRow fresh, Reseal reseal) {
+    private CompletableFuture<Void> sealIn(ChunkRow fresh, Reseal reseal, boolean small) {
         long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : HEAL_TIMEOUT_MS;
-        return order(fresh, reseal.sealer(), reseal, 0, timeoutMs)
+        return order(
+                        fresh,
+                        reseal.sealer(),
+                        reseal,
+                        MoveChunkRequest.newBuilder().setSmall(small),
+                        timeoutMs)
                 .thenComposeAsync(
                         reply -> {
                             var there = reply.getDigest();
@@ -184,14 +231,27 @@ final class MoveDriver {
      * for its next report.
      */
     private void giveAway(ChunkId chunk, NodeId out, long epoch) {
-        RpcClient client = links.to(out);
-        if (client != null && nodes.isAlive(out, clock.nanoTime())) {
-            var drop =
+        if (nodes.isAlive(out, clock.nanoTime())) {
+            List<DropChunk> waiting = drops.computeIfAbsent(out, _ -> new ArrayList<>());
+            waiting.add(
                     DropChunk.newBuilder()
                             .setChunk(chunk.value())
                             .setFencedEpoch(epoch)
-                            .setTombstone(true);
-            var order = DropChunksRequest.newBuilder().addDrops(drop).build();
+                            .setTombstone(true)
+                            .build());
+            if (waiting.size() == MessageLimits.DROPS_MAX) {
+                sendDrops(out);
+            } else if (waiting.size() == 1) {
+                executor.execute(() -> sendDrops(out));
+            }
+        }
+    }
+
+    private void sendDrops(NodeId out) {
+        List<DropChunk> waiting = drops.remove(out);
+        RpcClient client = links.to(out);
+        if (waiting != null && client != null) {
+            var order = DropChunksRequest.newBuilder().addAllDrops(waiting).build();
             var _ =
                     client.call(RpcMethod.DROP_CHUNKS, order, CHANGE_TIMEOUT_MS)
                             .thenAccept(RpcReply::release);
@@ -202,12 +262,13 @@ final class MoveDriver {
      * Orders a node to copy the chunk, or to seal it.
      *
      * @param reseal null to copy
+     * @param order with the fields that do not follow from the row
      */
     private CompletableFuture<MoveChunkReply> order(
             ChunkRow row,
             NodeId target,
             @Nullable Reseal reseal,
-            long bytesPerSecond,
+            MoveChunkRequest.Builder order,
             long timeoutMs) {
         RpcClient client = links.to(target);
         ByteString subject = nodes.subject(target);
@@ -215,15 +276,12 @@ final class MoveDriver {
             return CompletableFuture.failedFuture(
                     new FsException(Errno.EIO, target + " is not connected"));
         }
-        var order =
-                MoveChunkRequest.newBuilder()
-                        .setChunk(row.id().value())
-                        .setFamily(row.keyId())
-                        .setSectors(CHUNK_SECTORS_MAX)
-                        .setEpoch(row.epoch())
-                        .setCopy(row.origin() != null)
-                        .setRepairSectors(reseal == null && row.replicas().contains(target))
-                        .setBytesPerSecond(bytesPerSecond);
+        order.setChunk(row.id().value())
+                .setFamily(row.keyId())
+                .setSectors(CHUNK_SECTORS_MAX)
+                .setEpoch(row.epoch())
+                .setCopy(row.origin() != null)
+                .setRepairSectors(reseal == null && row.replicas().contains(target));
         ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));
         if (reseal != null) {

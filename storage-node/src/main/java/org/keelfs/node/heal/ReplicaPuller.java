@@ -12,10 +12,12 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
@@ -48,7 +50,6 @@ import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.MessageLimits;
@@ -101,19 +102,22 @@ public final class ReplicaPuller implements AutoCloseable {
      */
     private static final long LATE_NS = 50_000_000;
 
+    private final ThrottledLog limited = new ThrottledLog(LOG::info);
     private final SectorStore store;
     private final ChunkIndex index;
     private final Scrubber scrubber;
     private final Executor executor;
+    private final Executor small;
     private final Executor sealing;
     private final Function<Replica, RpcClient> connect;
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
-    private final Map<String, RpcClient> peers = new ConcurrentHashMap<>();
+    private final Map<String, PeerFrames> peers = new ConcurrentHashMap<>();
     private final CopyPace pace = new CopyPace(System.nanoTime());
 
     /**
      * @param executor runs orders, which take seconds
+     * @param small runs the orders for small chunks, all at a time
      * @param sealing runs the seals for readers, which must not wait behind a copy
      * @param connect makes a client for the node of a replica
      * @param onFatal called for bugs: the process has to halt
@@ -123,6 +127,7 @@ public final class ReplicaPuller implements AutoCloseable {
             ChunkIndex index,
             Scrubber scrubber,
             Executor executor,
+            Executor small,
             Executor sealing,
             Function<Replica, RpcClient> connect,
             Consumer<Throwable> onFatal) {
@@ -130,6 +135,7 @@ public final class ReplicaPuller implements AutoCloseable {
         this.index = index;
         this.scrubber = scrubber;
         this.executor = executor;
+        this.small = small;
         this.sealing = sealing;
         this.connect = connect;
         this.onFatal = onFatal;
@@ -139,8 +145,9 @@ public final class ReplicaPuller implements AutoCloseable {
     /** Takes an order. Never waits. */
     public void onOrder(RpcRequest request) {
         var order = request.decode(MoveChunkRequest.parser());
+        Executor moving = order.getSmall() ? small : executor;
         try {
-            (order.getOnlySeal() ? sealing : executor)
+            (order.getOnlySeal() ? sealing : moving)
                     .execute(() -> request.reply(run(order, request::tellProgress)));
         } catch (RejectedExecutionException e) {
             request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
@@ -174,10 +181,10 @@ public final class ReplicaPuller implements AutoCloseable {
         }
     }
 
-    private RpcClient peer(Replica node) {
+    private PeerFrames peer(Replica node) {
         return peers.computeIfAbsent(
                 node.getName() + "@" + node.getHost() + ":" + node.getPort(),
-                _ -> connect.apply(node));
+                _ -> new PeerFrames(connect.apply(node)));
     }
 
     private MoveChunkReply run(MoveChunkRequest order, Runnable onProgress) {
@@ -188,15 +195,15 @@ public final class ReplicaPuller implements AutoCloseable {
             var copy = new Copy(chunk, order, calls, onProgress);
             if (order.getToCount() != 0) {
                 reply.setDigest(seal(chunk, order, calls, onProgress));
-            } else if (!order.getRepairSectors()) {
-                copy.run();
+            } else if (!order.getRepairSectors() && !copy.run()) {
+                return reply.setLarge(true).build();
             }
             if (!order.getOnlySeal()) {
                 // A source may have lost sectors that another replica has.
                 copy.repairSectors(reply);
             }
         } catch (FsException | RpcException | StoreFailedException | BudgetExceededException e) {
-            LOG.info("{} does not come here yet: {}", chunk, e.getMessage());
+            limited.say(e.getClass(), chunk + " does not come here yet: " + e.getMessage());
             reply.setRefused(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -285,6 +292,14 @@ public final class ReplicaPuller implements AutoCloseable {
         return parts;
     }
 
+    /** Whether a chunk with these runs may move as one of many. A hole costs one record. */
+    static boolean isSmall(List<StampRun> stamps) {
+        return stamps.stream().mapToInt(stamp -> stamp.hole() ? 1 : stamp.run().count()).sum()
+                <= MessageLimits.SMALL_CHUNK_SECTORS_MAX;
+    }
+
+    private record CopiedReplica(NodeId node, List<StampRun> stamps) {}
+
     /** One run that copies a chunk from the other replicas. */
     private final class Copy {
         private final ChunkId chunk;
@@ -302,17 +317,30 @@ public final class ReplicaPuller implements AutoCloseable {
             this.calls = calls;
         }
 
-        /** Copies the chunk, unless this node has a replica of its own. */
-        void run() throws InterruptedException {
+        /**
+         * Copies the chunk, unless this node has a replica of its own.
+         *
+         * @return false if the order is for a small chunk, and this one is large
+         */
+        boolean run() throws InterruptedException {
             boolean isMember;
             synchronized (index.lock(chunk)) {
                 var state = index.state(chunk);
                 isMember = state != null && state.sealed() != 0;
             }
-            int sectors = REST_SECTORS + 1;
-            for (int pass = 0; !isMember && pass < PASSES_MAX && sectors > REST_SECTORS; pass++) {
-                sectors = copyDifference();
+            if (isMember && !order.getSmall()) {
+                return true;
             }
+            for (int pass = 0; pass < PASSES_MAX; pass++) {
+                CopiedReplica source = findSource();
+                if (source != null && order.getSmall() && !isSmall(source.stamps())) {
+                    return false;
+                }
+                if (source == null || isMember || copyDifference(source) <= REST_SECTORS) {
+                    break;
+                }
+            }
+            return true;
         }
 
         /** Repairs damaged sectors, and tells which are left. */
@@ -386,8 +414,11 @@ public final class ReplicaPuller implements AutoCloseable {
             return put(values, register::onRepair);
         }
 
-        /** Returns the number of sectors that were different. */
-        private int copyDifference() throws InterruptedException {
+        /**
+         * The replica with the latest seal. Null if no member knows the chunk: it was never
+         * written.
+         */
+        private @Nullable CopiedReplica findSource() throws InterruptedException {
             NodeId source = null;
             RegisterReply.StampsAnswer best = null;
             var ask = new RegisterRequest.Stamps(chunk, ANY_EPOCH, whole(order));
@@ -404,16 +435,18 @@ public final class ReplicaPuller implements AutoCloseable {
             if (calls.living().isEmpty()) {
                 throw new FsException(Errno.EIO, "no replica to copy from");
             }
-            if (source == null || best == null) {
-                return 0; // No member knows the chunk: it was never written.
-            }
-            List<StampRun> wanted = difference(StampMap.of(best.stamps()));
+            return source == null || best == null ? null : new CopiedReplica(source, best.stamps());
+        }
+
+        /** Returns the number of sectors that were different. */
+        private int copyDifference(CopiedReplica source) throws InterruptedException {
+            List<StampRun> wanted = difference(StampMap.of(source.stamps()));
             boolean taken = true;
             for (StampRun stamp : wanted) {
                 taken = taken && (!stamp.hole() || putHole(stamp));
             }
             for (SectorRun part : parts(wanted)) {
-                taken = taken && copy(source, part);
+                taken = taken && copy(source.node(), part);
             }
             if (!taken) {
                 return 0; // This node has a replica of its own, or had one.
@@ -462,15 +495,14 @@ public final class ReplicaPuller implements AutoCloseable {
 
         private <T> T ask(NodeId node, RegisterRequest request, ReplyReader<T> use)
                 throws InterruptedException {
-            RpcReply frame;
+            PeerFrames.PeerAnswer frame;
             try {
                 frame = calls.send(node, request).get();
             } catch (ExecutionException e) {
                 throw new FsException(Errno.EIO, node + ": " + Futures.cause(e).getMessage());
             }
             try {
-                RegisterReply reply = ReplicaCalls.answer(frame);
-                return use.of(reply);
+                return use.of(frame.reply());
             } finally {
                 frame.release();
             }
@@ -513,6 +545,6 @@ public final class ReplicaPuller implements AutoCloseable {
 
     @Override
     public void close() {
-        peers.values().forEach(RpcClient::close);
+        peers.values().forEach(peer -> peer.client().close());
     }
 }

@@ -7,13 +7,11 @@ import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.NodeId;
-import org.keelfs.register.RegisterReply;
+import org.keelfs.node.heal.PeerFrames.PeerAnswer;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
-import org.keelfs.rpc.RpcException;
-import org.keelfs.rpc.RpcReply;
 
 /**
  * Runs one round on the calling thread. Answers arrive on event loops and wait for this thread.
@@ -32,13 +30,13 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private final Queue<Arrived> arrived = new ArrayDeque<>();
 
     /** Replies with values that the round may still send on. */
-    private final List<RpcReply> kept = new ArrayList<>();
+    private final List<PeerAnswer> kept = new ArrayList<>();
 
     private @Nullable O outcome;
     private int unanswered;
     private volatile boolean over;
 
-    private record Arrived(NodeId from, RegisterRequest request, @Nullable RpcReply reply) {}
+    private record Arrived(NodeId from, RegisterRequest request, @Nullable PeerAnswer reply) {}
 
     /**
      * @param onProgress runs now and then while the round waits for a narrow line
@@ -95,21 +93,13 @@ final class RoundCaller<O> implements RoundEffects<O> {
     }
 
     private void take(Round<O> round, Arrived next) {
-        RegisterReply answer = null;
-        if (next.reply != null) {
-            kept.add(next.reply);
-            try {
-                answer = ReplicaCalls.answer(next.reply);
-            } catch (RpcException _) {
-                // The round tries again.
-            }
-        }
         inFlight.remove(next.from, next.request);
         long nowNs = inFlight.roundTimeNs(System.nanoTime());
-        if (answer == null) {
+        if (next.reply == null) {
             round.onFailure(next.from, next.request, nowNs, this);
         } else {
-            round.onReply(next.from, next.request, answer, nowNs, this);
+            kept.add(next.reply);
+            round.onReply(next.from, next.request, next.reply.reply(), nowNs, this);
         }
     }
 
@@ -119,11 +109,11 @@ final class RoundCaller<O> implements RoundEffects<O> {
             arrived.forEach(late -> release(late.reply));
             arrived.clear();
         }
-        kept.forEach(RpcReply::release);
+        kept.forEach(PeerAnswer::release);
         kept.clear();
     }
 
-    private static void release(@Nullable RpcReply reply) {
+    private static void release(@Nullable PeerAnswer reply) {
         if (reply != null) {
             reply.release();
         }

@@ -36,6 +36,8 @@ public final class DropService {
 
     /** Carries out orders. A chunk counts as dropped once its deletion is durable. Never waits. */
     public void onDrops(List<DropChunk> drops) {
+        var done = new ArrayList<Long>();
+        long end = 0;
         for (var drop : drops) {
             var chunk = new ChunkId(drop.getChunk());
             synchronized (index.lock(chunk)) {
@@ -52,8 +54,10 @@ public final class DropService {
                                         drop.getTombstone(),
                                         new RecordsOnly(index));
                 switch (outcome) {
-                    case DropOutcome.Dropped(long position) ->
-                            commit.onDurable(position, () -> dropped.add(chunk.value()));
+                    case DropOutcome.Dropped(long position) -> {
+                        done.add(chunk.value());
+                        end = Math.max(end, position);
+                    }
                     case DropOutcome.StaleOrder(long promised) ->
                             LOG.info(
                                     "{} is not deleted: the order is older than its promise {}",
@@ -62,6 +66,8 @@ public final class DropService {
                 }
             }
         }
+        // One sync for all orders.
+        commit.onDurable(end, () -> dropped.addAll(done));
     }
 
     /** Some of the chunks whose deletion is durable and not reported yet. */

@@ -1,6 +1,7 @@
 package org.keelfs.node.heal;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -49,5 +50,12 @@ class ChunkMoverTest {
         for (StampRun stamp : wanted) {
             assertEquals(1, parts.stream().filter(p -> p.contains(stamp.run())).count());
         }
+    }
+
+    @Test
+    void aChunkIsSmallByItsWrittenSectorsWhereverTheyAre() {
+        var hole = new StampRun(new SectorRun(0, 9_000), new Timestamp(1, 1, 1), true);
+        assertTrue(ReplicaPuller.isSmall(List.of(hole, written(16_000, 31))));
+        assertFalse(ReplicaPuller.isSmall(List.of(written(0, 16), written(100, 17))));
     }
 }

@@ -1,0 +1,82 @@
+package org.keelfs.register;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.keelfs.model.ReplicaSet;
+import org.keelfs.model.SessionId;
+
+/** The seal of a move, from nodes 1 to 3 to nodes 2 to 4. Only the sealer knows the hint. */
+final class MoveSealTest {
+    private final TestReplicas four = new TestReplicas(4);
+
+    @BeforeEach
+    void writeWithoutTheFourth() {
+        four.down(4);
+        var _ = four.write(four.open(5, ChunkGrant.Mode.WRITE), TestReplicas.FIRST, "a");
+        four.down();
+        four.sent.clear();
+    }
+
+    private static ReplicaSet threeFrom(int first) {
+        return new ReplicaSet(IntStream.range(first, first + 3).mapToObj(TestReplicas::n).toList());
+    }
+
+    private SealRound move() {
+        var grant =
+                new ChunkGrant(
+                        TestReplicas.CHUNK,
+                        6,
+                        threeFrom(2),
+                        TestReplicas.WHOLE,
+                        ChunkGrant.Mode.READ,
+                        new SessionId(7));
+        return new SealRound(
+                new SealPlan(
+                        grant,
+                        threeFrom(1),
+                        new Hint(5, four.node(1).state().digest()),
+                        TestReplicas.times()));
+    }
+
+    private void assertMoved() {
+        for (int node = 2; node <= 4; node++) {
+            assertEquals(
+                    ReplicaState.sealedIn(6, four.node(1).state().digest()),
+                    four.node(node).state());
+        }
+    }
+
+    @Test
+    void aCompleteCopyNeedsOnlyPromisesAndInstalls() {
+        assertTrue(four.node(4).fill(four.node(1)));
+        assertInstanceOf(SealOutcome.Sealed.class, four.run(move()));
+        assertMoved();
+        assertEquals(6, four.sent.size(), four.sent::toString);
+    }
+
+    @Test
+    void anIncompleteCopyGetsTheRest() {
+        assertInstanceOf(SealOutcome.Sealed.class, four.run(move()));
+        assertMoved();
+        assertEquals(1, four.node(4).sectorsInstalled());
+    }
+
+    @Test
+    void aMemberThatPromisesLateIsSealedToo() {
+        var round = move();
+        var outcomes = new ArrayList<SealOutcome>();
+        var queue = new ArrayDeque<Runnable>();
+        var effects = four.effects(round, outcomes, queue);
+        round.start(0, effects);
+        var _ = queue.removeLast();
+        assertInstanceOf(SealOutcome.Sealed.class, four.finish(round, outcomes, queue, effects));
+        assertMoved();
+    }
+}
