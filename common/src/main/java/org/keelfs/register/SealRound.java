@@ -196,7 +196,7 @@ public class SealRound extends AskingRound<SealOutcome> {
         var install = new RegisterRequest.Install(grant.chunk(), grant.epoch(), List.of(), wanted);
         for (NodeId node : grant.set().nodes()) {
             var peer = peer(node);
-            if (peer.promise == null && !peer.empty) {
+            if (peer.promise == null && !peer.empty && !peer.triedWithoutFixes) {
                 out.send(node, install);
             }
         }

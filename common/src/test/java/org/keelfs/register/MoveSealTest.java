@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 
-/** The seal of a move, from nodes 1 to 3 to nodes 2 to 4. Only the sealer knows the hint. */
+/** The seal of a move, from nodes 1 to 3 to nodes 2 to 4. No replica accepts the hint. */
 final class MoveSealTest {
     private final TestReplicas four = new TestReplicas(4);
 
@@ -41,7 +41,7 @@ final class MoveSealTest {
                 new SealPlan(
                         grant,
                         threeFrom(1),
-                        new Hint(5, four.node(1).state().digest()),
+                        new Hint(4, four.node(1).state().digest()),
                         TestReplicas.times()));
     }
 

@@ -40,8 +40,8 @@ public final class HealingBench {
     private static final int O_WRONLY = 1;
     private static final int NODES = 5;
     private static final int PER_DIRECTORY = 1_000;
-    private static final int SECTOR_BYTES = 4_096;
-    private static final int WARM_UP_FSYNCS = 1_000;
+
+    private static final int WARM_UP_FSYNCS = 500;
 
     private final Cluster cluster;
     private final AdminConnection admin;
@@ -141,7 +141,7 @@ public final class HealingBench {
                                     inode,
                                     handle,
                                     0,
-                                    ByteBuffer.allocate(SECTOR_BYTES).putInt(0, ~n),
+                                    ByteBuffer.allocate(BusyMount.SECTOR).putInt(0, ~n),
                                     0,
                                     false,
                                     false);

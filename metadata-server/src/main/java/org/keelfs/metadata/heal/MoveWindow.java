@@ -6,7 +6,7 @@ import java.util.SequencedMap;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
-import org.keelfs.model.Payload;
+import org.keelfs.model.SectorRun;
 import org.keelfs.wire.MessageLimits;
 
 /**
@@ -30,7 +30,7 @@ final class MoveWindow {
     private static final int BATCH_DIVISOR = 4;
 
     private static final long SMALL_BYTES_MAX =
-            (long) MessageLimits.SMALL_CHUNK_SECTORS_MAX * Payload.STORED_SECTOR_BYTES;
+            (long) MessageLimits.SMALL_CHUNK_SECTORS_MAX * SectorRun.SECTOR_BYTES;
 
     private final Set<ChunkId> small = new HashSet<>();
 
