@@ -11,9 +11,9 @@ import org.keelfs.register.RegisterReply.Reason;
 
 /**
  * Reads bytes, or only their timestamps, under a READ or WRITE lease. One replica that has the run
- * gets READ or STAMPS, and others get PROBE at the same time. The round needs OK from a majority,
- * and the source counts as one. After failure, silence or damage it asks the next source, and
- * probes all replicas that it has not asked yet.
+ * gets READ or STAMPS. Its answer is enough if the lease is valid at that moment. Otherwise the
+ * round needs OK to a PROBE from a majority, and the source counts as one. After failure, silence
+ * or damage it asks the next source, and probes all replicas that it has not asked yet.
  *
  * <p>Confined to its chunk's thread or lock.
  */
@@ -21,12 +21,26 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     /** The replicas that a round asks at its start. */
     public enum FirstAsked {
         /** As few as it needs. If one of them is slow, the round waits for one attempt. */
-        MAJORITY,
+        FEWEST,
         /** All of them. Only a slow source delays the round. */
         ALL
     }
 
-    /* If a majority had p <= e after the read began, no later epoch was open before. So the newest
+    /** The lease under which a session got its layout. */
+    @FunctionalInterface
+    public interface ReadLease {
+        /** For a reader that always asks a majority. */
+        ReadLease NONE = () -> false;
+
+        /**
+         * Whether this very lease is still held and in time, and its holder has opened no later
+         * session of the chunk. Must not wait, nor take a lock.
+         */
+        boolean isValid();
+    }
+
+    /* If a majority had p <= e after the read began, no later epoch was open before. Under a valid
+     * lease a later epoch may be open, but nothing was written in it. In both cases the newest
      * value of this epoch is the newest of all. At the answer the round checks again whether the
      * value may be shown: the bytes may include a new write that is not settled (R5). */
     private final ChunkSession session;
@@ -38,6 +52,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
     private final List<NodeId> damaged = new ArrayList<>();
     private final QuorumCount votes;
     private final FirstAsked first;
+    private final ReadLease lease;
     private int nextSource;
     private @Nullable NodeId answeredBy;
     private @Nullable RegisterReply answer;
@@ -51,6 +66,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             SectorRun part,
             List<NodeId> sources,
             FirstAsked first,
+            ReadLease lease,
             RoundTimes times) {
         this(
                 session,
@@ -58,6 +74,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
                 new RegisterRequest.Read(session.grant().chunk(), session.grant().epoch(), part),
                 sources,
                 first,
+                lease,
                 times);
     }
 
@@ -67,6 +84,7 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             RegisterRequest question,
             List<NodeId> sources,
             FirstAsked first,
+            ReadLease lease,
             RoundTimes times) {
         super(times);
         var grant = session.grant();
@@ -80,30 +98,38 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         this.sources = new ArrayList<>(sources);
         this.votes = new QuorumCount(set);
         this.first = first;
+        this.lease = lease;
     }
 
     /**
      * Reads only the timestamps of a part. The round ends with {@link ReadOutcome.Written}, also if
-     * a write is not settled.
+     * a write is not settled. It always asks a majority.
      */
     public static ReadRound ofStamps(
             ChunkSession session, SectorRun part, List<NodeId> sources, RoundTimes times) {
         var grant = session.grant();
         var stamps = new RegisterRequest.Stamps(grant.chunk(), grant.epoch(), part);
-        return new ReadRound(session, part, stamps, sources, FirstAsked.ALL, times);
+        return new ReadRound(session, part, stamps, sources, FirstAsked.ALL, ReadLease.NONE, times);
     }
 
     @Override
     public void start(long nowNs, RoundEffects<ReadOutcome> out) {
         requests().ask(sources.get(nextSource++), question, nowNs, out);
+        if (first == FirstAsked.FEWEST && isLeased()) {
+            return;
+        }
         // Other sources are preferred: a replica that has missed writes may not know the chunk.
-        if (first == FirstAsked.MAJORITY && sources.size() >= set.majority()) {
+        if (first == FirstAsked.FEWEST && sources.size() >= set.majority()) {
             for (NodeId node : sources.subList(1, set.majority())) {
                 requests().ask(node, probe, nowNs, out);
             }
         } else {
             probeTheRest(nowNs, out);
         }
+    }
+
+    private boolean isLeased() {
+        return session.stale() == 0 && lease.isValid();
     }
 
     private void probeTheRest(long nowNs, RoundEffects<ReadOutcome> out) {
@@ -125,12 +151,13 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
             return;
         }
         switch (reply) {
-            case RegisterReply.Values _ when request.equals(question) -> onAnswer(from, reply, out);
+            case RegisterReply.Values _ when request.equals(question) ->
+                    onAnswer(from, reply, nowNs, out);
             case RegisterReply.StampsAnswer(_, long sealed, _) when sealed == question.epoch() ->
-                    onAnswer(from, reply, out);
+                    onAnswer(from, reply, nowNs, out);
             case RegisterReply.ProbeOk() -> {
                 var _ = requests().take(from, request);
-                vote(from, out);
+                vote(from, nowNs, out);
             }
             case RegisterReply.Stale(long promised) when promised >= question.epoch() -> {
                 session.onStale(promised);
@@ -150,18 +177,26 @@ public final class ReadRound extends AskingRound<ReadOutcome> {
         }
     }
 
-    private void onAnswer(NodeId from, RegisterReply reply, RoundEffects<ReadOutcome> out) {
+    private void onAnswer(
+            NodeId from, RegisterReply reply, long nowNs, RoundEffects<ReadOutcome> out) {
         if (requests().take(from, question) && answeredBy == null) {
             answeredBy = from;
             answer = reply;
         }
-        vote(from, out);
+        vote(from, nowNs, out);
     }
 
-    private void vote(NodeId from, RoundEffects<ReadOutcome> out) {
+    private void vote(NodeId from, long nowNs, RoundEffects<ReadOutcome> out) {
         votes.add(from);
         var source = answeredBy;
-        if (source == null || !votes.reached()) {
+        if (source == null) {
+            return;
+        }
+        if (!votes.reached() && !isLeased()) {
+            if (requests().isEmpty()) {
+                // The lease was valid at the start.
+                probeTheRest(nowNs, out);
+            }
             return;
         }
         var unsettled = session.unsettled(run);

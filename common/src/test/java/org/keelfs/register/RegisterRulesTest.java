@@ -255,7 +255,13 @@ class RegisterRulesTest {
         void aWriteThatStartsDuringAReadIsNotShownUnsettled() {
             var session = three.open(5, Mode.WRITE);
             var round =
-                    new ReadRound(session, FIRST, List.of(n(1)), ReadRound.FirstAsked.ALL, times());
+                    new ReadRound(
+                            session,
+                            FIRST,
+                            List.of(n(1)),
+                            ReadRound.FirstAsked.ALL,
+                            () -> true,
+                            times());
             var outcomes = new ArrayList<ReadOutcome>();
             var queue = new ArrayDeque<Runnable>();
             var effects = three.effects(round, outcomes, queue);
@@ -300,7 +306,8 @@ class RegisterRulesTest {
                             session,
                             FIRST,
                             three.set().nodes(),
-                            ReadRound.FirstAsked.MAJORITY,
+                            ReadRound.FirstAsked.FEWEST,
+                            ReadRound.ReadLease.NONE,
                             times()));
         }
 

@@ -286,7 +286,8 @@ public final class TestReplicas {
                                     session,
                                     run,
                                     parts.getFirst().sources(),
-                                    ReadRound.FirstAsked.MAJORITY,
+                                    ReadRound.FirstAsked.FEWEST,
+                                    ReadRound.ReadLease.NONE,
                                     times()));
             if (outcome instanceof ReadOutcome.Answered answered) {
                 return text(answered.values());

@@ -1,6 +1,7 @@
 package org.keelfs.client.lease;
 
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -67,6 +68,8 @@ final class LeaseEntry implements AutoCloseable {
     /** Mode for new calls, as of the last unlock. Read without the lock. */
     private volatile LeaseMode usable = LeaseMode.NONE;
 
+    private final AtomicLong gaps = new AtomicLong();
+
     /** Locks this entry, until {@link #close}. */
     LeaseEntry lock() {
         lock.lock();
@@ -82,6 +85,14 @@ final class LeaseEntry implements AutoCloseable {
 
     private void publish() {
         usable = holder.usable();
+        if (holder.mode() == LeaseMode.NONE) {
+            gaps.incrementAndGet();
+        }
+    }
+
+    /** A number that grows between the end of a lease and the next grant. Takes no lock. */
+    long gaps() {
+        return gaps.get();
     }
 
     /** Whether programs may see state that is cached under {@code needed}. Takes no lock. */

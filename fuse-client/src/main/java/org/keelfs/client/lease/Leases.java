@@ -2,6 +2,7 @@ package org.keelfs.client.lease;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +67,20 @@ public final class Leases {
     public boolean covers(InodeId inode, LeaseMode needed) {
         LeaseEntry entry = entries.get(inode);
         return entry != null && isInTime() && entry.covers(needed);
+    }
+
+    /**
+     * Tells later whether the present lease still {@link #covers} reading, and was held all the
+     * time. A change between READ and WRITE is no gap. Takes no lock.
+     */
+    public BooleanSupplier watch(InodeId inode) {
+        LeaseEntry entry = entries.get(inode);
+        if (entry == null) {
+            return () -> false;
+        }
+        long gaps = entry.gaps();
+        boolean held = entry.holder.mode() != LeaseMode.NONE;
+        return () -> held && isInTime() && entry.covers(LeaseMode.READ) && entry.gaps() == gaps;
     }
 
     /**

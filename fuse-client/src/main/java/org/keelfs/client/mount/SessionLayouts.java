@@ -11,6 +11,7 @@ import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.register.ReadRound;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
@@ -91,6 +92,11 @@ final class SessionLayouts implements LayoutSource {
     @Override
     public boolean isLeased(InodeId inode, boolean forWriting) {
         return mayRewrite(inode) || (!forWriting && leases.covers(inode, LeaseMode.READ));
+    }
+
+    @Override
+    public ReadRound.ReadLease lease(InodeId inode) {
+        return leases.watch(inode)::getAsBoolean;
     }
 
     @Override

@@ -158,7 +158,8 @@ public final class ChunkIo implements AutoCloseable {
         this.ticker = new RoundTicker(timer);
         this.opener = new ChunkOpener(layouts, nodes, ticker, config, timer);
         this.repair = new ChunkRepair(config, nodes, opener);
-        this.reader = new ChunkReader(config, nodes, opener, repair, timer, workers);
+        this.reader =
+                new ChunkReader(config, nodes, opener, repair, timer, workers, this::isLeased);
         this.sweeping =
                 timer.scheduleWithFixedDelay(
                         this::sweep, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
@@ -204,10 +205,15 @@ public final class ChunkIo implements AutoCloseable {
             ChunkState state =
                     chunks.computeIfAbsent(
                             new ChunkPosition(want.inode, want.chunkIndex),
-                            position -> new ChunkState(position, whole));
+                            position -> new ChunkState(position, whole, layouts.lease(want.inode)));
             state.wantedNs = System.nanoTime();
             return state;
         }
+    }
+
+    private boolean isLeased(OpenChunk chunk) {
+        ChunkState state = chunks.get(chunk.position());
+        return state != null && state.isLeased(chunk);
     }
 
     private void forgetClosed(InodeId inode, long fromIndex) {

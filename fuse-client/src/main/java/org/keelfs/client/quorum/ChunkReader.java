@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -41,19 +42,25 @@ final class ChunkReader {
     private final ChunkRepair repair;
     private final ScheduledExecutorService timer;
     private final Executor workers;
+    private final Predicate<OpenChunk> leased;
 
     /** Opens a chunk again because its epoch has ended. */
     interface Reopener {
         CompletableFuture<ChunkIo.WantAnswer> reopen(OpenChunk chunk);
     }
 
+    /**
+     * @param leased see {@link ReadRound.ReadLease#isValid}
+     */
     ChunkReader(
             QuorumConfig config,
             NodeConnections nodes,
             ChunkOpener opener,
             ChunkRepair repair,
             ScheduledExecutorService timer,
-            Executor workers) {
+            Executor workers,
+            Predicate<OpenChunk> leased) {
+        this.leased = leased;
         this.config = config;
         this.nodes = nodes;
         this.opener = opener;
@@ -159,10 +166,16 @@ final class ChunkReader {
         private void ask(List<ReadPlan.RunPart> parts) {
             var drivers = new ArrayList<RoundDriver<?>>();
             var outcomes = new ArrayList<CompletableFuture<ReadOutcome>>();
+            OpenChunk now = chunk;
             for (ReadPlan.RunPart part : parts) {
                 var round =
                         new ReadRound(
-                                chunk.session(), part.run(), sources(part), firstAsked(), times());
+                                chunk.session(),
+                                part.run(),
+                                sources(part),
+                                firstAsked(),
+                                () -> leased.test(now),
+                                times());
                 var driver = new RoundDriver<>(chunk, round);
                 drivers.add(driver);
                 outcomes.add(opener.rounds().timed(RoundStatistics.Kind.READ, driver.start()));
@@ -176,7 +189,7 @@ final class ChunkReader {
         private ReadRound.FirstAsked firstAsked() {
             return chunk.grant().set().nodes().stream().anyMatch(nodes::isSuspect)
                     ? ReadRound.FirstAsked.ALL
-                    : ReadRound.FirstAsked.MAJORITY;
+                    : ReadRound.FirstAsked.FEWEST;
         }
 
         private RoundTimes times() {

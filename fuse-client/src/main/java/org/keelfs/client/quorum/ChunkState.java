@@ -7,14 +7,17 @@ import org.keelfs.base.FsException;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.register.ChunkGrant;
+import org.keelfs.register.ReadRound;
 import org.keelfs.register.WholeChunk;
 
 /** One chunk of a file: open, absent, or being opened. Guarded by itself. */
 final class ChunkState {
     final ChunkPosition position;
 
-    @GuardedBy("this")
-    private @Nullable OpenChunk open;
+    private final ReadRound.ReadLease lease;
+
+    /** Changed under the monitor. Volatile, because a round reads it under the chunk's monitor. */
+    private volatile @Nullable OpenChunk open;
 
     /** The answer while the chunk has no replicas: it is absent or packed. */
     @GuardedBy("this")
@@ -40,8 +43,10 @@ final class ChunkState {
 
     /**
      * @param closed the chunk as this mount has closed it under its present lease, or null
+     * @param lease the lease from before the first request for a layout
      */
-    ChunkState(ChunkPosition position, @Nullable WholeChunk closed) {
+    ChunkState(ChunkPosition position, @Nullable WholeChunk closed, ReadRound.ReadLease lease) {
+        this.lease = lease;
         this.position = position;
         this.closed = closed;
     }
@@ -70,8 +75,13 @@ final class ChunkState {
         return open == null && opening == null && wantedNs - sinceNs < 0;
     }
 
-    synchronized @Nullable OpenChunk open() {
+    @Nullable OpenChunk open() {
         return open;
+    }
+
+    /** Whether no write can have gone past this chunk, neither of this mount nor of another. */
+    boolean isLeased(OpenChunk chunk) {
+        return chunk.equals(open) && lease.isValid();
     }
 
     /** The known answer if it is good for this use, otherwise null. */

@@ -6,6 +6,7 @@ import org.keelfs.base.TransferProgress;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.register.ReadRound;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.PackProto.PackGrant;
@@ -47,6 +48,9 @@ public interface LayoutSource {
      * lease.
      */
     boolean isLeased(InodeId inode, boolean forWriting);
+
+    /** The lease that is held now. A later lease of the inode does not make it valid again. */
+    ReadRound.ReadLease lease(InodeId inode);
 
     /** Of all connections of this mount: a layout may wait for commands, and these for bytes. */
     default TransferProgress progress() {

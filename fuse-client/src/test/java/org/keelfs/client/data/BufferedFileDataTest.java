@@ -359,7 +359,8 @@ class BufferedFileDataTest {
     }
 
     @Test
-    void readsWithoutAMajorityFailInTime() {
+    void readsWithoutAMajorityAndAValidLeaseFailInTime() {
+        cluster.leaseInTime = false;
         data = mounts.mount(5_000, 1_000);
         write(0, random(1, 100_000), 0);
         data.flush(FILE);

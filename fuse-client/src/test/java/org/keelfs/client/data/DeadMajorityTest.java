@@ -1,5 +1,6 @@
 package org.keelfs.client.data;
 
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -206,5 +207,23 @@ class DeadMajorityTest {
         call.run(data);
         data.flush(FILE);
         assertFalse(data.isInDoubt(FILE));
+    }
+
+    @Test
+    void underAValidLeaseOneReplicaIsEnoughForARead() {
+        var other = new InodeId(8);
+        byte[] bytes = TestMounts.random(1, 100_000);
+        cluster.nodes.get(0).mood = Mood.DOWN;
+        assertTrue(data.write(other, 0, ByteBuffer.wrap(bytes), 0, true));
+        data.flush(other);
+        data.forgetClean(other);
+        cluster.nodes.get(2).mood = Mood.DOWN;
+        var target = ByteBuffer.allocate(bytes.length);
+        assertTrue(data.read(other, 0, target, true));
+        assertArrayEquals(bytes, target.array());
+        data.forgetClean(other);
+        cluster.nodes.get(1).mood = Mood.DOWN;
+        var e = assertThrows(FsException.class, () -> data.read(other, 0, target.clear(), true));
+        assertEquals(Errno.EIO, e.errno());
     }
 }

@@ -1,10 +1,12 @@
 package org.keelfs.client.lease;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -68,5 +70,31 @@ class ForgottenLeaseTest {
                 Thread.onSpinWait();
             }
         }
+    }
+
+    /**
+     * Another mount may have written between two leases. A thread that asks for the next one keeps
+     * the entry.
+     */
+    @Test
+    void aLaterLeaseIsNotTakenForTheWatchedOne() {
+        session.open();
+        try (LeaseEntry entry = leases.entries.locked(FILE)) {
+            entry.acquiring = true;
+        }
+        BooleanSupplier early = leases.watch(FILE);
+        grant(1);
+        BooleanSupplier first = leases.watch(FILE);
+        assertFalse(early.getAsBoolean());
+        leases.onGrant(Replies.grant(FILE, MetadataProto.LeaseMode.WRITE, 2), () -> {});
+        assertTrue(first.getAsBoolean());
+        recall(2);
+        assertFalse(first.getAsBoolean());
+        while (leases.holds(FILE, LeaseMode.READ)) {
+            Thread.onSpinWait();
+        }
+        grant(3);
+        assertTrue(leases.watch(FILE).getAsBoolean());
+        assertFalse(first.getAsBoolean());
     }
 }

@@ -18,6 +18,7 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.register.ReadRound;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
@@ -39,6 +40,10 @@ public final class MemoryCluster implements AutoCloseable {
     public final AtomicLong layoutCalls = new AtomicLong();
     public final AtomicLong layoutsAsked = new AtomicLong();
     public volatile boolean leaseHeld = true;
+
+    /** Whether the leases are in time by the mounts' clocks. */
+    public volatile boolean leaseInTime = true;
+
     public volatile long capabilityMs = 60_000;
 
     /** Whether a snapshot shares all chunks. Layouts are for readers then. */
@@ -68,6 +73,10 @@ public final class MemoryCluster implements AutoCloseable {
     public final AtomicReference<@Nullable Runnable> behindFind = new AtomicReference<>();
 
     private final AtomicLong sessions = new AtomicLong();
+
+    /** Stands for the lease of all files. Another session takes it with its first layout. */
+    private final AtomicReference<long[]> lease = new AtomicReference<>(new long[1]);
+
     private final Map<ChunkPosition, Row> rows = new HashMap<>();
     private int firstMember = 1;
     private long epochs = 10;
@@ -139,6 +148,7 @@ public final class MemoryCluster implements AutoCloseable {
 
         @Override
         public CompletableFuture<List<Layout>> layouts(List<LayoutWant> wants) {
+            var _ = take();
             layoutCalls.incrementAndGet();
             layoutsAsked.addAndGet(wants.size());
             if (wants.size() > MessageLimits.LAYOUTS_MAX) {
@@ -186,6 +196,16 @@ public final class MemoryCluster implements AutoCloseable {
         @Override
         public boolean isLeased(InodeId inode, boolean forWriting) {
             return leaseHeld;
+        }
+
+        @Override
+        public ReadRound.ReadLease lease(InodeId inode) {
+            long[] mine = take();
+            return () -> leaseHeld && leaseInTime && lease.get() == mine;
+        }
+
+        private long[] take() {
+            return lease.updateAndGet(held -> held[0] == session ? held : new long[] {session});
         }
     }
 

@@ -68,7 +68,27 @@ class SlowNodeTest {
     }
 
     @Test
-    void aReadAsksTwoOfThreeHealthyNodes() {
+    void aReadUnderALeaseAsksOneNode() {
+        long before = operations();
+        readInTurn().join();
+        await().until(() -> !chunk.awaitsAnswer());
+        assertEquals(3, operations() - before);
+        assertEquals(1, readsOfFirst.get());
+    }
+
+    /** Its later writes would go to another object, which a replica may not have heard of. */
+    @Test
+    void aChunkThatTheMountHasForgottenIsReadFromAMajority() {
+        mount.forget(new InodeId(7));
+        long before = operations();
+        readInTurn().join();
+        await().until(() -> !chunk.awaitsAnswer());
+        assertEquals(3 * 2, operations() - before);
+    }
+
+    @Test
+    void aReadAfterTheTimeOfTheLeaseAsksTwoOfThreeHealthyNodes() {
+        cluster.leaseInTime = false;
         long before = operations();
         readInTurn().join();
         await().until(() -> !chunk.awaitsAnswer());

@@ -23,6 +23,7 @@ import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
+import org.keelfs.register.ReadRound;
 
 /** The chunks of a mount while a snapshot is made, and afterwards. */
 @Timeout(value = 60, unit = TimeUnit.SECONDS)
@@ -171,7 +172,7 @@ class YieldTest {
         cluster.copy(origin.position());
         mount.yieldEpochs();
         OpenChunk copy = open(mount, CHANGE);
-        var state = new ChunkState(origin.position(), null);
+        var state = new ChunkState(origin.position(), null, ReadRound.ReadLease.NONE);
         var reader = new CompletableFuture<WantAnswer>();
         var writer = new CompletableFuture<WantAnswer>();
         assertNull(state.join(false, Use.READ, reader));

@@ -34,6 +34,9 @@ final class Fault {
         if (scheduler.chance(options.isolatePercent)) {
             isolate();
         }
+        if (options.partitionPercent > 0 && scheduler.chance(options.partitionPercent)) {
+            partition();
+        }
         if (scheduler.chance(options.freezePercent)) {
             pick(cluster.clients()).freeze(scheduler.between(ISOLATED_MIN_NS, 2 * ISOLATED_MAX_NS));
         }
@@ -111,6 +114,12 @@ final class Fault {
 
     private boolean mayLoseAStore() {
         return cluster.packs.surviveALoss() && !cluster.placeIsNeeded() && !oldCopy;
+    }
+
+    private void partition() {
+        var side = List.of(pick(cluster.clients()).endpoint(), pick(cluster.living()).value());
+        cluster.trace("%s are partitioned from the others", side);
+        cluster.network.partition(side);
     }
 
     private void isolate() {

@@ -14,6 +14,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.ReadRound;
 import org.keelfs.register.Round;
 
 /**
@@ -286,6 +287,15 @@ final class SimClient {
     /** Whether an answer may rest on the lease alone. */
     boolean leaseIsValid() {
         return cluster.scheduler.nowNs() < validUntilNs;
+    }
+
+    /** The lease of a read that begins now in this session of the chunk. */
+    ReadRound.ReadLease readLease(ChunkSession of) {
+        if (!cluster.options.leasedReads) {
+            return ReadRound.ReadLease.NONE;
+        }
+        return cluster.rules.readLease(
+                () -> mode != null && !leaving && leaseIsValid() && of.equals(opener.chunk()));
     }
 
     // ---- snapshots of the volume ----

@@ -131,8 +131,15 @@ final class SimIo {
         }
         var sources = new ArrayList<>(part.sources());
         Collections.rotate(sources, cluster.scheduler.below(sources.size()));
-        var first = cluster.scheduler.below(2) == 0 ? FirstAsked.MAJORITY : FirstAsked.ALL;
-        var round = new ReadRound(session, part.run(), sources, first, cluster.times());
+        var first = cluster.scheduler.below(2) == 0 ? FirstAsked.FEWEST : FirstAsked.ALL;
+        var round =
+                new ReadRound(
+                        session,
+                        part.run(),
+                        sources,
+                        first,
+                        client.readLease(session),
+                        cluster.times());
         var _ =
                 client.run(
                         round,

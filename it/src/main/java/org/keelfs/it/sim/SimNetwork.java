@@ -1,6 +1,7 @@
 package org.keelfs.it.sim;
 
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -24,6 +25,9 @@ final class SimNetwork {
     /** Endpoints that do not reach the metadata server. */
     private final TreeSet<Integer> cutFromMetadata = new TreeSet<>();
 
+    /** Endpoints that reach only each other. */
+    private final TreeSet<Integer> partitioned = new TreeSet<>();
+
     private final TreeSet<Long> slow = new TreeSet<>();
     private final TreeMap<Long, ArrayDeque<Runnable>> connections = new TreeMap<>();
     private boolean calm;
@@ -46,6 +50,7 @@ final class SimNetwork {
     void heal() {
         calm = true;
         isolated.clear();
+        partitioned.clear();
         cutFromMetadata.clear();
     }
 
@@ -56,6 +61,12 @@ final class SimNetwork {
         (wholly ? isolated : cutFromMetadata).add(endpoint);
     }
 
+    /** Cuts these endpoints off from all others, and ends the last partition. */
+    void partition(List<Integer> endpoints) {
+        partitioned.clear();
+        partitioned.addAll(endpoints);
+    }
+
     void join(int endpoint) {
         isolated.remove(endpoint);
         cutFromMetadata.remove(endpoint);
@@ -64,6 +75,7 @@ final class SimNetwork {
     boolean cut(int from, int to) {
         return isolated.contains(from)
                 || isolated.contains(to)
+                || partitioned.contains(from) != partitioned.contains(to)
                 || (to == SimMetadata.ENDPOINT && cutFromMetadata.contains(from))
                 || (from == SimMetadata.ENDPOINT && cutFromMetadata.contains(to));
     }

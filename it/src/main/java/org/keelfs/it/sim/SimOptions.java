@@ -56,6 +56,10 @@ public final class SimOptions {
     public int oldCopyPercent;
 
     public int isolatePercent;
+
+    /** A client and one node reach only each other. */
+    public int partitionPercent;
+
     public int freezePercent;
     public int clientCrashPercent;
     public int setChangePercent;
@@ -85,6 +89,9 @@ public final class SimOptions {
     public int hints = 80;
     public int resumePercent = 50;
 
+    /** A valid lease replaces the probes of a read (R13). Without it all reads ask a majority. */
+    public boolean leasedReads;
+
     /** Term of a lease, and how long a recalled holder that renews may take. */
     public int termNs = 60_000;
 
@@ -113,6 +120,7 @@ public final class SimOptions {
         var random = new SplittableRandom(seed ^ 0x5EEDL);
         var o = new SimOptions();
         o.spareNodes = 1;
+        o.leasedReads = true;
         o.replicas = random.nextInt(4) == 0 ? 5 : 3;
         o.clients = 2 + random.nextInt(2);
         o.sectors = 1 + random.nextInt(3);

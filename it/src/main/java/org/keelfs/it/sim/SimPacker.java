@@ -58,7 +58,13 @@ final class SimPacker {
         }
         client.run(
                 layout,
-                new ReadRound(frozen, whole, sources, FirstAsked.ALL, cluster.times()),
+                new ReadRound(
+                        frozen,
+                        whole,
+                        sources,
+                        FirstAsked.ALL,
+                        ReadRound.ReadLease.NONE,
+                        cluster.times()),
                 outcome -> {
                     if (cluster.rules.overPack(outcome, layout.pack())
                             instanceof ReadOutcome.Answered(var found, _, _)) {

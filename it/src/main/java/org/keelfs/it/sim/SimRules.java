@@ -21,6 +21,7 @@ import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
 import org.keelfs.register.ReadOutcome;
+import org.keelfs.register.ReadRound;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.Round;
@@ -86,6 +87,11 @@ public class SimRules {
 
     public ChunkSession session(SessionParts parts) {
         return new SimSession(parts);
+    }
+
+    /** The lease as a read sees it. */
+    public ReadRound.ReadLease readLease(ReadRound.ReadLease held) {
+        return held;
     }
 
     public SealRound seal(SealPlan plan) {

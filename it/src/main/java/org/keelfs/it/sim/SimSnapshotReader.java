@@ -176,7 +176,9 @@ final class SimSnapshotReader {
                         session,
                         cluster.whole(),
                         sources,
-                        ReadRound.FirstAsked.MAJORITY,
+                        ReadRound.FirstAsked.FEWEST,
+                        // The contents of a snapshot never change, so any lease will do.
+                        () -> cluster.options.leasedReads && client.leaseIsValid(),
                         cluster.times()),
                 outcome -> {
                     if (outcome instanceof ReadOutcome.Answered(var found, _, _)) {

@@ -91,8 +91,10 @@ final class NodeFaultTest {
         cluster.kill9("node1");
         cluster.kill9("node3");
         long start = System.nanoTime();
-        Shell.Result read = cluster.shell("cat old > /dev/null", SHELL);
         Shell.Result write = cluster.shell("head -c 100000 /dev/zero > new; sync -d new", SHELL);
+        // One replica can be enough for a read.
+        cluster.kill9("node2");
+        Shell.Result read = cluster.shell("cat old > /dev/null", SHELL);
         long seconds = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - start);
         assertTrue(read.errors().contains("Input/output error"), read::toString);
         assertTrue(write.errors().contains("Input/output error"), write::toString);

@@ -13,6 +13,7 @@ import org.keelfs.register.ChunkSession;
 import org.keelfs.register.CounterSource;
 import org.keelfs.register.Digest;
 import org.keelfs.register.ReadOutcome;
+import org.keelfs.register.ReadRound;
 import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.Round;
@@ -211,6 +212,14 @@ final class ClientMutants {
         @Override
         public boolean readable(NodeId node, SectorRun run) {
             return true;
+        }
+    }
+
+    /** Takes the answer of one replica, though the lease has run out. */
+    static final class IgnoresLease extends SimRules {
+        @Override
+        public ReadRound.ReadLease readLease(ReadRound.ReadLease held) {
+            return () -> true;
         }
     }
 }

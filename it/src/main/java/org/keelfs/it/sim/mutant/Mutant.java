@@ -112,6 +112,7 @@ public enum Mutant {
     READS_BEFORE_OPEN(ClientMutants.OpensEarly::new, Mutant::losses),
     READS_FROM_A_REPLICA_THAT_MISSED(
             () -> new ClientMutants.WithSession(ClientMutants.ReadsFromAny::new), Mutant::alone),
+    READS_ONE_REPLICA_WITHOUT_A_LEASE(ClientMutants.IgnoresLease::new, Mutant::partitions),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
     REPLICA_LEFT_BEHIND(ServerMutants.HealsMajority::new, Mutant::losses),
     INSTALL_HALF_APPLIED(
@@ -307,6 +308,16 @@ public enum Mutant {
         o.recallNs = 15_000;
         o.deadlineNs = 400_000;
         o.resumePercent = 100;
+    }
+
+    /** An evicted session reads, and some replica has not heard of the next epoch. */
+    private static void partitions(SimOptions o) {
+        o.leasedReads = true;
+        o.partitionPercent = 20;
+        o.termNs = 20_000;
+        o.writePercent = 30;
+        o.operationsPerClient = 25;
+        o.faultSteps = 20;
     }
 
     private static void setChanges(SimOptions o) {
