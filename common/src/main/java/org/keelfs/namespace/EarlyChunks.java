@@ -1,6 +1,8 @@
 package org.keelfs.namespace;
 
+import java.util.Arrays;
 import java.util.List;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileSize;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
@@ -51,6 +53,38 @@ public final class EarlyChunks {
                                     positions.getLast().index(),
                                     Chunks.chunkBytes(tables, created));
             var _ = InodeEdit.of(created).trimBound(bound).putUnseen(tables);
+        }
+    }
+
+    /**
+     * Removes the first chunk of a file, which a session has got in advance and has not used. Does
+     * nothing after the chunk's first epoch: only a later epoch can have another writer, or a
+     * reader.
+     *
+     * @param wrappedKey names the chunk
+     */
+    public static void discard(Tables tables, SessionId session, InodeId inode, byte[] wrappedKey) {
+        ChunkId id = inode.isOld() ? null : tables.chunkAt(inode, 0);
+        ChunkRow chunk = id == null ? null : tables.chunk(id);
+        if (chunk == null
+                || chunk.lastWriter() != session.value()
+                || chunk.epoch() != chunk.createdEpoch()
+                || !Arrays.equals(chunk.wrappedKey(), wrappedKey)) {
+            return;
+        }
+        InodeRow file = tables.inode(inode);
+        if (file != null && file.attributes().allocatedSectors() > 0) {
+            return; // A changed client must not erase a file that it has written long ago.
+        }
+        tables.deleteChunkAt(inode, 0);
+        Chunks.release(tables, chunk.id());
+        if (!tables.chunkMapFrom(inode, 0, 1).isEmpty()) {
+            return;
+        }
+        if (file == null) {
+            tables.deletePin(inode, session);
+        } else {
+            var _ = InodeEdit.of(file).trimBound(0).putUnseen(tables);
         }
     }
 }

@@ -241,6 +241,15 @@ public sealed interface ChunkChange {
         }
     }
 
+    /** A session gives a spare chunk back ({@link EarlyChunks#discard}). */
+    record Discard(SessionId session, InodeId inode, byte[] wrappedKey) implements ChunkChange {
+        @Override
+        public @Nullable ChunkRow apply(Tables tables) {
+            EarlyChunks.discard(tables, session, inode, wrappedKey);
+            return null;
+        }
+    }
+
     /** The sealer says that the chunk is OPEN in this epoch. */
     record Open(ChunkId chunk, long epoch) implements ChunkChange {
         @Override

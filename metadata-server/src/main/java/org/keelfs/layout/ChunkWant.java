@@ -37,6 +37,10 @@ public record ChunkWant(
         READ_ONLY,
         /** To write. */
         CHANGE,
+        /**
+         * To write, if the session creates such a file soon. Only for a position that has no chunk.
+         */
+        SPARE,
         /** To clone. The epoch must have no writer. */
         FREEZE,
         /**

@@ -183,6 +183,10 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
+        if (want.use() == ChunkWant.Use.SPARE
+                && (inode != null || tables.chunkAt(want.inode(), want.index()) != null)) {
+            return ChunkAnswer.refused(Errno.EEXIST);
+        }
         want = allowed(request, want, inode, tables);
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);

@@ -4,6 +4,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -15,14 +16,23 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.WriteBackCommand;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 
 /** A mount gets chunks for a file before it has sent the command that creates the file. */
 @Timeout(60)
@@ -105,6 +115,102 @@ class EarlyChunksTest {
         var _ = a.open();
         await().until(() -> chunks() == 0);
         assertEquals(Errno.ESTALE.number(), a.layout(file, 0, true, 0).getErrno());
+    }
+
+    private Layout spare(long number) {
+        var want =
+                LayoutWant.newBuilder()
+                        .setInode(number)
+                        .setWrite(true)
+                        .setSpare(true)
+                        .setWrappedKey(ByteString.copyFromUtf8("spare"));
+        return a.ask(
+                        RpcMethod.LAYOUT,
+                        LayoutRequest.newBuilder().setSession(a.session).addWants(want).build(),
+                        LayoutReply.parser())
+                .getLayouts(0);
+    }
+
+    private static void discard(TestServer.Mount mount, long number, String key) {
+        var unused =
+                UnusedChunk.newBuilder()
+                        .setInode(number)
+                        .setWrappedKey(ByteString.copyFromUtf8(key));
+        var _ =
+                mount.ask(
+                        RpcMethod.LAYOUT,
+                        LayoutRequest.newBuilder()
+                                .setSession(mount.session)
+                                .addUnused(unused)
+                                .build(),
+                        LayoutReply.parser());
+    }
+
+    @Test
+    void aSpareChunkIsOnlyForAPositionWithoutFileAndChunk() {
+        create(file, 0100644);
+        assertEquals(Errno.EEXIST.number(), spare(file).getErrno());
+        assertTrue(spare(file + 1).getWritable());
+        assertEquals(Errno.EEXIST.number(), spare(file + 1).getErrno());
+        assertEquals(1, chunks());
+    }
+
+    @Test
+    void onlyItsSessionGivesASpareChunkBackAndOnlyByItsKey() throws IOException {
+        var _ = spare(file);
+        discard(server.mount("b"), file, "spare");
+        discard(a, file, "another");
+        assertEquals(1, chunks());
+        discard(a, file, "spare");
+        assertEquals(0, chunks());
+        assertTrue(spare(file).getWritable());
+    }
+
+    @Test
+    void anEmptyFileKeepsNeitherItsSpareChunkNorATrimBound() throws Exception {
+        var _ = spare(file);
+        create(file, 0100644);
+        discard(a, file, "spare");
+        assertEquals(0, chunks());
+        var writing = server.mount("b").acquireAsync(file, LeaseMode.WRITE);
+        a.giveBack(a.recalled());
+        assertEquals(0, writing.get(5, TimeUnit.SECONDS).getLease().getTrimBound());
+    }
+
+    /**
+     * The call may be late. The mount has then opened the chunk in the usual way, and written it.
+     */
+    @Test
+    void aChunkInALaterEpochIsNotGivenBack() {
+        var again =
+                LayoutWant.newBuilder()
+                        .setInode(file)
+                        .setWrite(true)
+                        .setKnownEpoch(spare(file).getEpoch())
+                        .setNewEpoch(true);
+        var _ =
+                a.ask(
+                        RpcMethod.LAYOUT,
+                        LayoutRequest.newBuilder().setSession(a.session).addWants(again).build(),
+                        LayoutReply.parser());
+        discard(a, file, "spare");
+        assertEquals(1, chunks());
+    }
+
+    @Test
+    void aFileWithSectorsKeepsItsChunk() {
+        var _ = spare(file);
+        create(file, 0100644);
+        var written = new WriteBackCommand(new InodeId(file), 1, 1, 0, 1, false, 0);
+        assertEquals(
+                0,
+                a.submit(
+                                CommandCodec.encode(new IssuedCommand(Caller.ROOT, 1, written))
+                                        .toBuilder())
+                        .getResults(0)
+                        .getErrno());
+        discard(a, file, "spare");
+        assertEquals(1, chunks());
     }
 
     @Test

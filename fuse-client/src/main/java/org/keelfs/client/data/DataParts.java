@@ -35,9 +35,15 @@ record DataParts(
 
     /** {@link ChunkIo#openEach} for writers. */
     List<CompletableFuture<ChunkIo.WantAnswer>> openForWrites(List<ChunkIo.Want> wants) {
-        return io.openEach(wants).stream()
-                .map(each -> each.thenCompose(packs::beforeWrites))
-                .toList();
+        var opened =
+                io.openEach(wants).stream()
+                        .map(each -> each.thenCompose(packs::beforeWrites))
+                        .toList();
+        ChunkIo.Want only = wants.size() == 1 ? wants.getFirst() : null;
+        if (only != null && only.chunkIndex() == 0 && only.wrappedKey() != null) {
+            io.spares().onFirstChunk(only.inode(), keys::newWrapped, System.nanoTime());
+        }
+        return opened;
     }
 
     Waits waits() {

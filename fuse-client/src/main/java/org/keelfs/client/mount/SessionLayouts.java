@@ -19,6 +19,7 @@ import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
+import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 import org.keelfs.wire.proto.PackProto.OpenPackRequest;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
@@ -68,6 +69,20 @@ final class SessionLayouts implements LayoutSource {
                                         .build(),
                         SealedReply.parser())
                 .thenApply(SealedReply::getAccepted);
+    }
+
+    /** The server makes no chunk before its file under quotas. */
+    @Override
+    public List<InodeId> nextInodes(int count) {
+        return session.news().hasQuotas() ? List.of() : names.nextInodes(count);
+    }
+
+    @Override
+    public CompletableFuture<?> discard(List<UnusedChunk> chunks) {
+        return session.callAsync(
+                RpcMethod.LAYOUT,
+                id -> LayoutRequest.newBuilder().setSession(id).addAllUnused(chunks).build(),
+                LayoutReply.parser());
     }
 
     @Override

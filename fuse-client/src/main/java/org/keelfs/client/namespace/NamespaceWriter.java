@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -152,6 +153,15 @@ public final class NamespaceWriter {
     /** Whether this mount answers commands itself. */
     public boolean isEnabled() {
         return enabled;
+    }
+
+    /** The numbers of the next inodes that this mount creates itself, {@code count} at most. */
+    public synchronized List<InodeId> nextInodes(int count) {
+        InodePool pool = enabled ? local.session().pool() : InodePool.EMPTY;
+        return LongStream.range(pool.first(), pool.first() + count)
+                .filter(pool::contains)
+                .mapToObj(InodeId::new)
+                .toList();
     }
 
     /** Whether the queue has room for another command. Never waits. */

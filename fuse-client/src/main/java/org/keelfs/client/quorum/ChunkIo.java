@@ -167,6 +167,7 @@ public final class ChunkIo implements AutoCloseable {
 
     private void sweep() {
         workers.execute(this::bound);
+        workers.execute(() -> spares().sweep(System.nanoTime()));
         workers.execute(() -> repair.sweep(openChunks()));
     }
 
@@ -183,6 +184,10 @@ public final class ChunkIo implements AutoCloseable {
     /** No write begins any more in an epoch that this mount has, or has asked for. Never waits. */
     public void yieldEpochs() {
         opener.shared().yields().incrementAndGet();
+    }
+
+    public SpareChunks spares() {
+        return opener.spares();
     }
 
     /** The calls for packs. */
@@ -218,6 +223,7 @@ public final class ChunkIo implements AutoCloseable {
 
     private void forgetClosed(InodeId inode, long fromIndex) {
         if (fromIndex == 0) {
+            spares().forget(inode);
             synchronized (closed) {
                 closed.remove(inode);
             }
@@ -590,6 +596,7 @@ public final class ChunkIo implements AutoCloseable {
     @Override
     public void close() {
         sweeping.cancel(false);
+        spares().close();
         ticker.close();
         nodes.close();
     }

@@ -66,6 +66,7 @@ final class ChunkOpener {
                 }
             };
     private final RoundStatistics rounds = new RoundStatistics();
+    private final SpareChunks spares;
     private final Map<OpenChunk, CompletableFuture<?>> renewing = new ConcurrentHashMap<>();
 
     /**
@@ -99,10 +100,15 @@ final class ChunkOpener {
         this.shared =
                 new OpenChunk.Shared(
                         layouts, nodes, ticker, config, this::renewInBackground, new AtomicLong());
+        this.spares = new SpareChunks(layouts, shared.yields());
     }
 
     OpenChunk.Shared shared() {
         return shared;
+    }
+
+    SpareChunks spares() {
+        return spares;
     }
 
     CounterSource counters() {
@@ -159,8 +165,31 @@ final class ChunkOpener {
         if (others != null) {
             return others;
         }
-        asked.add(new Opening(state, want.use(), key, mine, deadlines.next()));
+        var opening = new Opening(state, want.use(), key, mine, deadlines.next());
+        var spare = want.chunkIndex() == 0 ? spares.take(want.inode(), create) : null;
+        if (spare == null) {
+            asked.add(opening);
+        } else {
+            guard(
+                    opening,
+                    spare.thenAccept(
+                            taken ->
+                                    taken.ifPresentOrElse(
+                                            chunk -> onSpare(opening, chunk),
+                                            () -> ask(List.of(opening), 0))));
+        }
         return mine;
+    }
+
+    private void onSpare(Opening opening, SpareChunks.Spare spare) {
+        var withKey =
+                new Opening(
+                        opening.state,
+                        opening.use,
+                        spare.key().toByteArray(),
+                        opening.result,
+                        opening.deadlineNs);
+        onChunk(withKey, spare.layout().join(), spare.yields());
     }
 
     /**

@@ -9,6 +9,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.register.ReadRound;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
+import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 import org.keelfs.wire.proto.PackProto.PackGrant;
 
 /** Source of layouts: the metadata server, called through client.meta. */
@@ -30,6 +31,16 @@ public interface LayoutSource {
      * Reports a chunk as OPEN in an epoch. Returns false when the epoch is not current any more.
      */
     CompletableFuture<Boolean> sealed(ChunkId chunk, long epoch);
+
+    /** The numbers of the next files that this mount creates. Empty: they get no spare chunks. */
+    default List<InodeId> nextInodes(int count) {
+        return List.of();
+    }
+
+    /** Gives spare chunks back, at most {@link org.keelfs.wire.MessageLimits#LAYOUTS_MAX}. */
+    default CompletableFuture<?> discard(List<UnusedChunk> chunks) {
+        return CompletableFuture.completedFuture(null);
+    }
 
     /** The mount's session number, for timestamps. */
     long session();

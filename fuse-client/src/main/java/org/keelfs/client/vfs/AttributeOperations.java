@@ -325,6 +325,9 @@ final class AttributeOperations {
                     file.mayHold(old);
                 }
                 freeBehind(state.inode, file, attributes.allocatedSectors(), sparse);
+            } else if (size == 0) {
+                // An empty file may have had a spare chunk. The server has dropped that chunk.
+                data.replaced(state.inode, 0, 1);
             }
         } else if (change.mtimeNs() != null) {
             file.onTimesSet(attributes.mtimeNs());

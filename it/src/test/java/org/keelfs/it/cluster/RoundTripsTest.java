@@ -8,6 +8,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -413,9 +414,9 @@ final class RoundTripsTest {
                         .strip());
     }
 
-    /** One call gets the layout. The second one has the name and the size. */
+    /** One call has the name and the size. Most layouts come in advance. */
     @Test
-    void theSyncOfANewFileAsksTheServerTwice() throws IOException {
+    void theSyncOfANewFileAsksTheServerOnce() throws IOException {
         Path synced = Files.createDirectory(cluster.mount(1).resolve("synced"));
         double before = metadataCalls();
         for (int i = 0; i < 200; i++) {
@@ -429,7 +430,23 @@ final class RoundTripsTest {
             }
         }
         double calls = (metadataCalls() - before) / 200;
-        assertTrue(calls < 2 + OTHERS, calls + " calls for each file");
+        // The first files ask one by one, and so do those after a pause.
+        assertTrue(calls < 1.5 + OTHERS, calls + " calls for each file");
+    }
+
+    /** Bytes in a chunk that the server has dropped would be lost. */
+    @Test
+    void aSpareChunkDoesNotOutliveATruncation() throws IOException {
+        Path emptied = Files.createDirectory(cluster.mount(1).resolve("emptied"));
+        for (int i = 0; i < 60; i++) {
+            Path file = Files.createFile(emptied.resolve("" + i));
+            OpenOption mode =
+                    i % 20 == 19 ? StandardOpenOption.TRUNCATE_EXISTING : StandardOpenOption.WRITE;
+            Files.writeString(
+                    file, "hello\n", StandardOpenOption.WRITE, StandardOpenOption.SYNC, mode);
+        }
+        String read = "cat '%s'/emptied/* | uniq -c".formatted(cluster.mount(2));
+        assertEquals("60 hello", cluster.shell(read, SHELL).orThrow().strip());
     }
 
     /** Of the first mount. */

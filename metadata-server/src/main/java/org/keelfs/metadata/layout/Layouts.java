@@ -148,6 +148,9 @@ public final class Layouts {
         if (want.getFreeze()) {
             return ChunkWant.Use.FREEZE;
         }
+        if (want.getSpare()) {
+            return ChunkWant.Use.SPARE;
+        }
         return want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ;
     }
 

@@ -2,10 +2,14 @@ package org.keelfs.metadata.service;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.ObjIntConsumer;
 import java.util.function.ToLongFunction;
 import org.keelfs.base.Errno;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.metadata.command.ChunkCommand;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
@@ -38,6 +42,7 @@ import org.keelfs.wire.proto.MetadataProto.SealedReply;
 import org.keelfs.wire.proto.MetadataProto.SealedRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
 
 /**
  * Finds the session of each call of a mount, and hands the call to the service that answers it.
@@ -176,7 +181,31 @@ public record MountService(
         }
     }
 
+    private void discard(RpcRequest rpc, Session session, LayoutRequest request) {
+        if (request.getWantsCount() > 0) {
+            throw new RpcException(
+                    RpcStatus.REFUSED, "a call either gets chunks or gives them back");
+        }
+        List<ChunkChange> changes = new ArrayList<>();
+        for (UnusedChunk unused : request.getUnusedList()) {
+            changes.add(
+                    new ChunkChange.Discard(
+                            session.id(),
+                            new InodeId(unused.getInode()),
+                            unused.getWrappedKey().toByteArray()));
+        }
+        CallAnswers.send(
+                rpc,
+                log.submitSynced(new ChunkCommand(changes))
+                        .thenApply(_ -> LayoutReply.getDefaultInstance()));
+    }
+
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
+        if (request.getUnusedCount() > 0) {
+            discard(rpc, session, request);
+            return;
+        }
+
         var asker =
                 new Layouts.Asker(
                         session.id(), session.volume(), session.subject(), session.rights());
