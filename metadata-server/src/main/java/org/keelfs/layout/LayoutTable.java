@@ -183,10 +183,6 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (!reachable || volume == null) {
             return ChunkAnswer.refused(Errno.ESTALE);
         }
-        if (want.use() == ChunkWant.Use.SPARE
-                && (inode != null || tables.chunkAt(want.inode(), want.index()) != null)) {
-            return ChunkAnswer.refused(Errno.EEXIST);
-        }
         want = allowed(request, want, inode, tables);
         if (inode != null && !inode.attributes().isRegular()) {
             return ChunkAnswer.refused(Errno.EINVAL);
@@ -261,6 +257,12 @@ public final class LayoutTable<R extends ChunkRequest> {
     /** The want of a session, as far as its rights go. Throws if they forbid it. */
     private ChunkWant allowed(R request, ChunkWant want, @Nullable InodeRow inode, Tables tables) {
         SessionRights rights = request.rights;
+        if (want.use() == ChunkWant.Use.SPARE) {
+            FsException.require(
+                    inode == null && tables.chunkAt(want.inode(), want.index()) == null,
+                    Errno.EEXIST,
+                    "too late for a spare chunk");
+        }
         if (want.inode().isOld()) {
             FsException.require(
                     !want.write()

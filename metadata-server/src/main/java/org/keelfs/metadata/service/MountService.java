@@ -181,30 +181,22 @@ public record MountService(
         }
     }
 
-    private void discard(RpcRequest rpc, Session session, LayoutRequest request) {
-        if (request.getWantsCount() > 0) {
-            throw new RpcException(
-                    RpcStatus.REFUSED, "a call either gets chunks or gives them back");
-        }
+    private CompletableFuture<?> discard(Session session, List<UnusedChunk> chunks) {
         List<ChunkChange> changes = new ArrayList<>();
-        for (UnusedChunk unused : request.getUnusedList()) {
+        for (UnusedChunk unused : chunks) {
             changes.add(
                     new ChunkChange.Discard(
                             session.id(),
                             new InodeId(unused.getInode()),
                             unused.getWrappedKey().toByteArray()));
         }
-        CallAnswers.send(
-                rpc,
-                log.submitSynced(new ChunkCommand(changes))
-                        .thenApply(_ -> LayoutReply.getDefaultInstance()));
+        return changes.isEmpty()
+                ? CompletableFuture.completedFuture(changes)
+                : log.submitSynced(new ChunkCommand(changes));
     }
 
     private void layout(RpcRequest rpc, Session session, LayoutRequest request) {
-        if (request.getUnusedCount() > 0) {
-            discard(rpc, session, request);
-            return;
-        }
+        var discarded = discard(session, request.getUnusedList());
 
         var asker =
                 new Layouts.Asker(
@@ -213,7 +205,8 @@ public record MountService(
                 rpc,
                 layouts.layout(asker, request)
                         .thenApply(reply -> audited(session, request, reply))
-                        .thenCompose(this::delayIfUnleased));
+                        .thenCompose(this::delayIfUnleased)
+                        .thenCombine(discarded, (reply, _) -> reply));
     }
 
     private LayoutReply audited(Session session, LayoutRequest request, LayoutReply reply) {
