@@ -291,9 +291,7 @@ final class SimClient {
 
     /** The lease of a read that begins now in this session of the chunk. */
     ReadRound.ReadLease readLease(ChunkSession of) {
-        if (!cluster.options.leasedReads) {
-            return ReadRound.ReadLease.NONE;
-        }
+
         return cluster.rules.readLease(
                 () -> mode != null && !leaving && leaseIsValid() && of.equals(opener.chunk()));
     }

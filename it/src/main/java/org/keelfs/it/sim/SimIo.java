@@ -138,7 +138,9 @@ final class SimIo {
                         part.run(),
                         sources,
                         first,
-                        client.readLease(session),
+                        cluster.options.leasedReads
+                                ? client.readLease(session)
+                                : ReadRound.ReadLease.NONE,
                         cluster.times());
         var _ =
                 client.run(
