@@ -66,7 +66,7 @@ public final class RpcTransport implements AutoCloseable {
      * Memory for frames of 1 MiB that are received or processed at full speed. Further frames are
      * slower, not refused.
      */
-    private static final long RECEIVE_POOL_BYTES = 48 << 20;
+    private static final long RECEIVE_POOL_BYTES = 32 << 20;
 
     private static final int PAGE_BYTES = 8 << 10;
 

@@ -321,7 +321,7 @@ final class FilePages {
             dirtyBlocks.put(block.number, block);
         }
         block.dirty |= bit;
-        countBacklog(block);
+        schedule.backlogBlocks += block.dirty == -1L ? 1 : 0;
         if (block.dirty == -1L && block.flushing == 0) {
             schedule.fullBlocks++;
         }
@@ -416,6 +416,7 @@ final class FilePages {
             } else {
                 block.shared &= ~bit;
                 if (stored) {
+                    schedule.backlogBlocks -= block.dirty == -1L ? 1 : 0;
                     block.dirty &= ~bit;
                     block.unplaced &= ~bit;
                     cleaned++;
@@ -457,21 +458,14 @@ final class FilePages {
                 freed.add(frame);
             }
         }
+        schedule.backlogBlocks -= block.dirty == -1L && mask != 0 ? 1 : 0;
         block.forget(mask);
         settle(block);
         return cleaned;
     }
 
-    private void countBacklog(PageBlock block) {
-        boolean full = block.dirty == -1L;
-        if (full != block.inBacklog) {
-            block.inBacklog = full;
-            schedule.backlogBlocks += full ? 1 : -1;
-        }
-    }
-
     private void settle(PageBlock block) {
-        countBacklog(block);
+
         if (block.dirty == 0 && dirtyBlocks.remove(block.number, block) && dirtyBlocks.isEmpty()) {
             dirtyFiles.remove(this);
         }

@@ -36,9 +36,6 @@ final class PageBlock {
     long flushing;
     long shared;
 
-    /** Whether the block counts for {@link FlushSchedule#backlogBlocks}. */
-    boolean inBacklog;
-
     /** Whether {@link CleanCache} has the block. */
     boolean queued;
 

@@ -50,4 +50,22 @@ class StreamingWriterTest {
         }
         assertEquals(30L * MIB, data.statistics().dirtyBytes());
     }
+
+    @Test
+    void storedAndDroppedBytesLeaveTheBacklog() {
+        for (int i = 0; i < 20; i++) {
+            assertTrue(write(i, true));
+        }
+        data.truncate(FILE, 20L * MIB, 0);
+        for (int i = 0; i < 20; i++) {
+            assertTrue(write(i, true));
+        }
+        data.flush(FILE);
+        cluster.nodes.forEach(node -> node.mood = MemoryNode.Mood.SILENT);
+        assertTrue(write(20, true));
+        await().pollDelay(Duration.ZERO)
+                .pollInterval(Duration.ofMillis(1))
+                .until(() -> data.writeBacks(FILE) < 0);
+        assertTrue(write(21, false));
+    }
 }
