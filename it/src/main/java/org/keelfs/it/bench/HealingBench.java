@@ -172,7 +172,7 @@ public final class HealingBench {
                                         samples.getLast().moved
                                                 + (count > before ? count - before : count)));
                     }
-                    return now.replicated() && now.healing().seconds() == 0;
+                    return now.missing().isEmpty() && now.healing().seconds() == 0;
                 });
         long moved = samples.getLast().moved - samples.getFirst().moved;
         double seconds = (samples.getLast().atNs - samples.getFirst().atNs) / 1e9;
