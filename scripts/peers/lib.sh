@@ -44,14 +44,15 @@ await_mount() {
 
 unmount() {
     local mount
-    for mount in "$dir/mnt1" "$dir/mnt2"; do
+    for mount in "$@"; do
         umount "$mount" 2>/dev/null || umount -l "$mount" 2>/dev/null || true
     done
 }
 
-# stop_all: ends the processes of the namespace, and removes it with all files.
-stop_all() {
+# down: unmounts, ends the processes of the namespace, and removes it with all files.
+down() {
     local i pids signal=TERM
+    unmount "$dir"/{mnt,lower}{1,2}
     for ((i = 0; i < 50; i++)); do
         pids="$(ip netns pids "$ns" 2>/dev/null || true)"
         [ -n "$pids" ] || break
@@ -61,5 +62,7 @@ stop_all() {
         sleep 0.2
     done
     ip netns delete "$ns" 2>/dev/null || true
+    # An interrupted start may have mounted meanwhile. GlusterFS also has a mount on DIR itself.
+    unmount "$dir"/{mnt,lower}{1,2} "$dir"
     rm -rf --one-file-system -- "$dir"
 }

@@ -17,7 +17,10 @@ final class BarChart {
     private static final int BAR_PX = 13;
     private static final int GAP_PX = 9;
     private static final int HEAD_PX = 34;
-    private static final List<String> COLOURS = List.of("#1f6feb", "#e3873b", "#8a63c9", "#5a9e6f");
+    private static final int LABEL_PX = 120;
+    private static final int WIDTH_PX = NAMES_PX + BARS_PX + FIGURES_PX;
+    private static final List<String> COLOURS =
+            List.of("#1f6feb", "#e3873b", "#8a63c9", "#5a9e6f", "#c94f6d", "#7d8590");
 
     private final List<String> systems;
     private final List<String> parts = new ArrayList<>();
@@ -27,7 +30,7 @@ final class BarChart {
     BarChart(List<String> systems) {
         this.systems = systems;
         for (int i = 0; i < systems.size(); i++) {
-            int x = NAMES_PX + i * 110;
+            int x = Math.min(NAMES_PX, WIDTH_PX - systems.size() * LABEL_PX) + i * LABEL_PX;
             parts.add(bar(x, 8, BAR_PX, colour(i)));
             parts.add(text(x + BAR_PX + 5, 19, "start", systems.get(i)));
         }
@@ -106,6 +109,6 @@ final class BarChart {
                 %s
                 </svg>
                 """
-                .formatted(NAMES_PX + BARS_PX + FIGURES_PX, bottom, String.join("\n", parts));
+                .formatted(WIDTH_PX, bottom, String.join("\n", parts));
     }
 }

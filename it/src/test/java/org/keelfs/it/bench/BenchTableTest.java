@@ -1,0 +1,111 @@
+package org.keelfs.it.bench;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Shell;
+
+/** The order, the warm-up and the arithmetic of scripts/bench. No test starts a cluster. */
+class BenchTableTest {
+    private final List<String> calls = new ArrayList<>();
+
+    private static List<BenchTarget> targets(String... labels) {
+        return Stream.of(labels)
+                .map(
+                        label ->
+                                new BenchTarget(
+                                        label, Path.of(label), Path.of(label), Optional.empty()))
+                .toList();
+    }
+
+    /** Each run returns the next one of these rates. */
+    private BenchLine line(double... rates) {
+        return new BenchLine(
+                "line",
+                "line",
+                "ops/s",
+                Duration.ZERO,
+                target ->
+                        () -> {
+                            calls.add(target.label());
+                            return rates[calls.size() - 1];
+                        });
+    }
+
+    @Test
+    void allSystemsWarmUpAndThenRotate() {
+        var line = line(1, 2, 3, 10, 20, 30, 21, 31, 11, 32, 12, 22);
+        var rounds = BenchRounds.measure(line, targets("a", "b", "c"), Duration.ofNanos(1), 3);
+        assertEquals("abc" + "abc" + "bca" + "cab", String.join("", calls));
+        assertEquals(Map.of("a", 1.0, "b", 2.0, "c", 3.0), rounds.cold());
+        assertEquals(List.of(11.0, 21.0, 31.0), List.copyOf(rounds.medians().values()));
+    }
+
+    @Test
+    void aRatioComparesRatesOfTheSameRound() {
+        var rounds =
+                BenchRounds.measure(line(10, 10, 10, 30), targets("new", "old"), Duration.ZERO, 2);
+        assertEquals("2.00 (1.00 to 3.00)", rounds.ratio("new", "old"));
+    }
+
+    @Test
+    void oneWrongRoundSpoilsTheRatio() {
+        var rounds =
+                BenchRounds.measure(
+                        line(1, 1, Double.NaN, 1, 1, 1), targets("new", "old"), Duration.ZERO, 3);
+        assertEquals("wrong", rounds.ratio("new", "old"));
+    }
+
+    @Test
+    void theBusiestThreadOfAKindSetsItsCap() {
+        var before = Map.of(Path.of("1"), thread("keelfs-rpc-2-1", 500, 500));
+        var after =
+                Map.of(
+                        Path.of("1"),
+                        thread("keelfs-rpc-2-1", 560, 540),
+                        Path.of("2"),
+                        thread("keelfs-rpc-2-12", 50, 0),
+                        Path.of("3"),
+                        thread("a (b) c#3", 100, 100),
+                        Path.of("4"),
+                        thread("idle", 0, 0));
+        assertEquals(
+                List.of("node a (b) c 1 2.00 2.00 4.2", "node keelfs-rpc 2 1.50 1.00 8.4"),
+                ThreadCaps.table("node", ThreadCaps.spent(before, after), 1000)
+                        .replaceAll(" +", " ")
+                        .lines()
+                        .toList());
+    }
+
+    private static ThreadCaps.ThreadTime thread(String name, int userTicks, int systemTicks) {
+        return ThreadCaps.ThreadTime.parse(
+                "7 (%s) S 1 2 3 4 5 6 7 8 9 10 %d %d 13 14%n"
+                        .formatted(name, userTicks, systemTicks));
+    }
+
+    @Test
+    void anUnknownNameGetsOneLineWithAllNames() {
+        Path root = Path.of(System.getProperty("keelfs.root")).toAbsolutePath();
+        var result =
+                Shell.run(
+                        root,
+                        Map.of(),
+                        List.of(root.resolve("scripts/bench").toString(), "--only", "nothing"),
+                        Duration.ofMinutes(1));
+        String names =
+                new BenchWorkloads(1, 1)
+                        .lines().stream().map(BenchLine::name).collect(Collectors.joining(" "));
+        assertEquals(1, result.exitCode());
+        assertEquals(
+                "bench: no line 'nothing'; --only takes: " + names + " cpu bytes-alone threads\n",
+                result.errors());
+    }
+}
