@@ -13,7 +13,7 @@ final class CpuTimes {
     private static final int LIFE_ROUNDS_PER_SECOND = 4;
 
     /** Mounts have sent everything by then, and nodes have dropped removed chunks. */
-    private static final Duration LATE_WORK = Duration.ofSeconds(6);
+    static final Duration LATE_WORK = Duration.ofSeconds(6);
 
     /** Returns a count of operations, not a rate. */
     private interface Counted {

@@ -72,6 +72,9 @@ public final class ThreadCaps {
         try {
             transfer(true);
             transfer(false);
+            try (var files = Files.list(cluster.here())) {
+                files.forEach(DirectoryBench::removeAll);
+            }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -80,9 +83,7 @@ public final class ThreadCaps {
     private void transfer(boolean write) throws IOException {
         String command =
                 "fio --name=f --bs=1M --size=%dM --numjobs=%d ".formatted(sizeMib, FILES)
-                        + (write
-                                ? "--rw=write --end_fsync=1"
-                                : "--rw=read --allow_file_create=0 --unlink=1");
+                        + (write ? "--rw=write --end_fsync=1" : "--rw=read --allow_file_create=0 ");
         String _ =
                 BenchWorkloads.run(
                         write ? cluster.here() : cluster.there(), List.of(command.split(" ")));
@@ -91,6 +92,7 @@ public final class ThreadCaps {
     private void measure(boolean write) throws IOException {
         long mount = cluster.processes(write ? "mount1" : "mount2").getFirst();
         List<Long> nodes = cluster.processes("node*");
+        SharedFiles.pause(CpuTimes.LATE_WORK);
         Map<Path, ThreadTime> before = threads(mount);
         for (long node : nodes) {
             before.putAll(threads(node));
