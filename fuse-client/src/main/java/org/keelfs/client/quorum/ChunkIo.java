@@ -239,10 +239,6 @@ public final class ChunkIo implements AutoCloseable {
         return open(chunks);
     }
 
-    private List<OpenChunk> openChunks(InodeId inode) {
-        return open(chunks(inode, 0, Long.MAX_VALUE));
-    }
-
     private static List<OpenChunk> open(Map<ChunkPosition, ChunkState> states) {
         return states.values().stream().map(ChunkState::open).filter(Objects::nonNull).toList();
     }
@@ -558,7 +554,7 @@ public final class ChunkIo implements AutoCloseable {
             Optional.ofNullable(closed.get(inode)).ifPresent(whole::add);
         }
         long untilNs = System.nanoTime() + LAST_ANSWERS_NS;
-        for (OpenChunk chunk : openChunks(inode)) {
+        for (OpenChunk chunk : open(chunks(inode, 0, Long.MAX_VALUE))) {
             while (chunk.awaitsAnswer() && System.nanoTime() - untilNs < 0) {
                 LockSupport.parkNanos(LOOK_NS);
             }
@@ -574,7 +570,7 @@ public final class ChunkIo implements AutoCloseable {
 
     /** Whether a write of this inode ended without a majority and was not repeated successfully. */
     public boolean isInDoubt(InodeId inode) {
-        for (OpenChunk chunk : openChunks(inode)) {
+        for (OpenChunk chunk : open(chunks(inode, 0, Long.MAX_VALUE))) {
             synchronized (chunk) {
                 if (chunk.session().inDoubt()) {
                     return true;

@@ -21,6 +21,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
+import org.keelfs.register.ReadRound;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.UnusedChunk;
@@ -80,6 +81,11 @@ final class SpareChunksTest {
 
         @Override
         public CompletableFuture<Boolean> sealed(ChunkId chunk, long epoch) {
+            throw new AssertionError();
+        }
+
+        @Override
+        public ReadRound.ReadLease lease(InodeId inode) {
             throw new AssertionError();
         }
 
