@@ -23,6 +23,19 @@ die() {
     exit 1
 }
 
+# need_room DIR MIB: ends the script if DIR has less free space.
+need_room() {
+    [ "$(df -m --output=avail -- "$1" | tail -n 1)" -gt "$2" ] || die "needs more than $2 MiB of free space in $1; see --dir"
+}
+
+# output_file FILE: prints the absolute path of a file that a long run writes at its end. Fails if that cannot work.
+output_file() {
+    local file
+    file="$(realpath -m -- "$1")"
+    [[ ! -d "$file" && -d "${file%/*}/" && -w "${file%/*}/" ]] || die "cannot write the file $1"
+    printf '%s' "$file"
+}
+
 # ensure_packages COMMAND=PACKAGE...: installs the packages whose command is missing. For a library,
 # COMMAND is its file name (lib*.so*).
 ensure_packages() {

@@ -145,7 +145,10 @@ public record MetadataConfig(
                         min = 1,
                         max = 1 << 20)
                 int auditSizeMib,
-        @Setting(doc = "Network I/O threads; 0: 1 or 2, by processors", value = "0", max = 256)
+        @Setting(
+                        doc = "Network I/O threads; 0: one for every two cores, up to 8",
+                        value = "0",
+                        max = 256)
                 int eventLoops) {
     public MetadataConfig {
         if (joinPort != 0 && (authority.toString().isEmpty() || port == 0)) {

@@ -45,7 +45,10 @@ public record StorageNodeConfig(
                         min = -1,
                         max = 65_535)
                 int metricsPort,
-        @Setting(doc = "Network I/O threads; 0: by the number of cores", value = "0", max = 256)
+        @Setting(
+                        doc = "Network I/O threads; 0: one for every two cores, up to 8",
+                        value = "0",
+                        max = 256)
                 int eventLoops,
         @Setting(
                         doc =

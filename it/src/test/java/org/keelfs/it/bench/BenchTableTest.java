@@ -1,6 +1,7 @@
 package org.keelfs.it.bench;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
@@ -11,6 +12,8 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.Shell;
 
 /** The order, the warm-up and the arithmetic of scripts/bench. No test starts a cluster. */
@@ -89,6 +92,34 @@ class BenchTableTest {
         return ThreadCaps.ThreadTime.parse(
                 "7 (%s) S 1 2 3 4 5 6 7 8 9 10 %d %d 13 14%n"
                         .formatted(name, userTicks, systemTicks));
+    }
+
+    /** /proc has no room, so a script that misses the mistake still starts nothing. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            bench --healing --rounds 2   | --healing takes only
+            bench --metadata x           | --metadata takes a number
+            bench --picture /none/a.svg  | cannot write the file
+            bench --only cpu --peers     | do not apply to: cpu
+            bench --only write           | MiB of free space
+            scale --chunks 0             | --chunks takes a number
+            scale --chunks 5 --files 1000| --chunks takes only
+            scale --picture /none/a.svg  | cannot write the file
+            """)
+    void wrongArgumentsGetOneLineBeforeAnythingStarts(String command, String expected) {
+        Path root = Path.of(System.getProperty("keelfs.root")).toAbsolutePath();
+        var result =
+                Shell.run(
+                        root,
+                        Map.of(),
+                        List.of("bash", "-c", "scripts/" + command + " --dir /proc"),
+                        Duration.ofMinutes(1));
+        assertEquals(1, result.exitCode());
+        assertEquals(1, result.errors().lines().count(), result.errors());
+        assertTrue(result.errors().contains(expected), result.errors());
     }
 
     @Test
