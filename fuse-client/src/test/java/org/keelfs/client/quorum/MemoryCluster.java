@@ -201,7 +201,7 @@ public final class MemoryCluster implements AutoCloseable {
         @Override
         public ReadRound.ReadLease lease(InodeId inode) {
             long[] mine = take();
-            return () -> leaseHeld && leaseInTime && lease.get() == mine;
+            return () -> leaseHeld && leaseInTime && lease.get().equals(mine);
         }
 
         private long[] take() {
