@@ -54,6 +54,12 @@ public record SetAttributesCommand(
 
     private static final String PROTECTED = "the inode is append-only or immutable";
 
+    /** Takes setuid, setgid and the capabilities from a program. */
+    public static SetAttributesCommand killPrivileges(InodeId inode) {
+        return new SetAttributesCommand(
+                inode, null, null, null, null, null, null, null, false, false, true, true, 0);
+    }
+
     /** ftruncate(2). */
     public static SetAttributesCommand truncate(InodeId inode, long bytes) {
         return new SetAttributesCommand(

@@ -38,7 +38,8 @@ public final class Xattrs {
      */
     public static final Name IMPORT_STATE = Name.of("user.keelfs.import");
 
-    static final Name CAPABILITY = Name.of("security.capability");
+    /** The capabilities that a program gets at its start. */
+    public static final Name CAPABILITY = Name.of("security.capability");
 
     private enum Namespace {
         USER("user."),

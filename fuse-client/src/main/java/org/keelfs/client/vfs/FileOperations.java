@@ -31,7 +31,7 @@ import org.keelfs.model.InodeId;
 
 /** Contents of open files: read, write and fsync. */
 final class FileOperations {
-    /** Returned instead of an offset: the kernel must drop pages before the write. */
+    /** Returned instead of an offset: pages or capabilities must be dropped before the write. */
     private static final int AGAIN = -1;
 
     private final NamespaceWriter writer;
@@ -46,6 +46,7 @@ final class FileOperations {
     private final WriteBacks writeBacks;
     private final LockOperations locks;
     private final FreeSpace freeSpace;
+    private final XattrOperations xattrs;
 
     FileOperations(
             VfsParts parts,
@@ -67,6 +68,7 @@ final class FileOperations {
         this.writeBacks = writeBacks;
         this.locks = locks;
         this.freeSpace = freeSpace;
+        this.xattrs = new XattrOperations(writer, cache, reader);
     }
 
     /** The kernel reads or writes a page. Without a cached handle the file must be mapped. */
@@ -187,6 +189,8 @@ final class FileOperations {
         var write = new Write(offset, append, source, killSuidGid, fromPageCache);
         FileState pastPages = fromPageCache ? null : stateOfDirect(handle);
         long beganNs = System.nanoTime();
+        // The kernel takes the capabilities of a program away only before a write into its pages.
+        boolean harmless = pastPages == null;
         long at;
         do {
             // Not under the lease: a page that is being filled may wait for another lease.
@@ -199,14 +203,21 @@ final class FileOperations {
                             fromPageCache
                                     ? Reservation.none()
                                     : quotas.write(call, inode, offset, append, source)) {
-                at =
-                        pastPages == null
-                                ? writeUnderLease(call, inode, handle, write)
-                                : writePastPages(
-                                        call, pastPages, handle, write, anyway ? -1 : fills);
+                harmless = harmless || !xattrs.mayHaveCapabilities(inode);
+                if (!harmless) {
+                    at = AGAIN;
+                } else if (pastPages == null) {
+                    at = writeUnderLease(call, inode, handle, write);
+                } else {
+                    at = writePastPages(call, pastPages, handle, write, anyway ? -1 : fills);
+                }
                 if (at != AGAIN) {
                     room.use();
                 }
+            }
+            if (!harmless) {
+                xattrs.dropCapabilities(call, inode);
+                harmless = true;
             }
         } while (at == AGAIN);
         if (sync) {

@@ -5,7 +5,9 @@ import java.util.Map;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.Call;
+import org.keelfs.client.cache.CachedInode;
 import org.keelfs.client.cache.MetadataCache;
+import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
@@ -14,6 +16,7 @@ import org.keelfs.model.Name;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.RemoveXattrCommand;
+import org.keelfs.namespace.SetAttributesCommand;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.Xattrs;
 
@@ -66,12 +69,39 @@ final class XattrOperations {
         change(call, inode, new RemoveXattrCommand(inode, name));
     }
 
-    /** The server's answer has no xattrs, so the inode is read again when needed. */
+    /**
+     * False when the cached inode shows that the file has no capabilities. The caller uses the
+     * lease.
+     */
+    boolean mayHaveCapabilities(InodeId inode) {
+        CachedInode known = cache.inode(inode);
+        Map<Name, byte[]> xattrs = known == null ? null : known.xattrs();
+        return xattrs == null || xattrs.containsKey(Xattrs.CAPABILITY);
+    }
+
+    /**
+     * Removes the capabilities of a program before a write. Only this command lets each writer do
+     * so, and it clears setuid too. The caller uses no lease: the server may be asked.
+     */
+    void dropCapabilities(Call call, InodeId inode) {
+        if (reader.xattrs(call, inode).containsKey(Xattrs.CAPABILITY)) {
+            InodeFlags.requireMayWrite(reader.attributes(call, inode));
+            submit(
+                    call,
+                    inode,
+                    writer.issue(call.caller(), SetAttributesCommand.killPrivileges(inode)));
+        }
+    }
+
     private void change(Call call, InodeId inode, NamespaceCommand<?> change) {
         IssuedCommand command = writer.issue(call.caller(), change);
-        if (writer.tryLocal(command) != null) {
-            return;
+        if (writer.tryLocal(command) == null) {
+            submit(call, inode, command);
         }
+    }
+
+    /** The server's answer has no xattrs, so the inode is read again when needed. */
+    private void submit(Call call, InodeId inode, IssuedCommand command) {
         call.beforeWait();
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
             var _ = writer.submitOne(command);

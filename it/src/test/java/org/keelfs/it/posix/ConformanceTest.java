@@ -184,6 +184,22 @@ class ConformanceTest extends MountTest {
                 """);
     }
 
+    /** The kernel leaves this to the mount for handles that go past its cache. */
+    @Test
+    void aWriteTakesTheCapabilitiesOfAProgramAway() {
+        saysTheSame(
+                """
+                chmod 755 .
+                for user in 0 1001; do
+                    for how in '0 noctty' '4096 append' '4096 direct'; do
+                        set -- $how; rm -f f; head -c $1 /dev/zero >f; chmod 777 f; setcap cap_setuid=ep f
+                        setpriv --reuid $user dd if=/dev/zero of=f bs=4096 count=1 conv=notrunc oflag=$2 status=none
+                        echo $user $how: $(getcap f)
+                    done
+                done
+                """);
+    }
+
     @Test
     void locksHoldBetweenProcesses() {
         saysTheSame(
