@@ -2,6 +2,8 @@ package org.keelfs.metadata;
 
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.Queue;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcMethod;
@@ -18,6 +20,9 @@ final class IdleNode implements AutoCloseable {
     private final RpcTransport transport;
     private RpcServer listener;
 
+    /** Where orders to move a chunk wait for the test. Null: they fail. */
+    volatile @Nullable Queue<RpcRequest> moves;
+
     IdleNode(TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
         listener = listen(0);
@@ -25,13 +30,16 @@ final class IdleNode implements AutoCloseable {
 
     private RpcServer listen(int port) throws IOException {
         var address = new InetSocketAddress("127.0.0.1", port);
-        return transport.listen(address, RpcAuthority.STORAGE_NODE, IdleNode::answer);
+        return transport.listen(address, RpcAuthority.STORAGE_NODE, this::answer);
     }
 
-    private static void answer(RpcRequest request) {
+    private void answer(RpcRequest request) {
         if (request.method() == RpcMethod.SECTORS
                 && request.decode(SectorBatchRequest.parser()).getOpsCount() == 0) {
             request.reply(SectorBatchReply.getDefaultInstance());
+        } else if (request.method() == RpcMethod.MOVE_CHUNK
+                && moves instanceof Queue<RpcRequest> held) {
+            held.add(request);
         } else {
             request.fail(RpcStatus.UNREACHABLE, "this node has no store");
         }

@@ -9,6 +9,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
@@ -19,6 +22,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
@@ -26,6 +30,7 @@ import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
@@ -278,5 +283,30 @@ final class NodeHealthTest {
     void tooFewNodesAreNotHealthy() throws IOException {
         add(8, 8);
         await(5, hasProblem("no new file can be written in volume main"));
+    }
+
+    /** The administrator was told that the node has no chunk, and may switch it off. */
+    @Test
+    void aMoveInFlightBringsNoChunkToADrainedNode() throws Exception {
+        add(8, 8, 8);
+        long file = newChunk().getInode();
+        add(8);
+        var moves = new LinkedBlockingQueue<RpcRequest>();
+        ports.getLast().moves = moves;
+        assertEquals(0, order("node1", NodeDuty.DRAINED).getErrno());
+        Objects.requireNonNull(moves.poll(10, TimeUnit.SECONDS))
+                .reply(MoveChunkReply.getDefaultInstance());
+        RpcRequest seal = Objects.requireNonNull(moves.poll(10, TimeUnit.SECONDS));
+        add(8);
+        NodeReply drained = order("node4", NodeDuty.DRAINED);
+        assertEquals(0, drained.getErrno(), drained::getMessage);
+        assertEquals(0, drained.getChunks());
+        seal.reply(MoveChunkReply.getDefaultInstance());
+        // The layout waits for the end of the change.
+        assertEquals(
+                List.of(1, 2, 3),
+                mount.layout(file, 0, true, 0).getReplicasList().stream()
+                        .map(r -> r.getNode())
+                        .toList());
     }
 }

@@ -124,6 +124,7 @@ final class SimHealing {
                 round(grant, fresh),
                 fresh,
                 cluster.metadata.originOf(fresh),
+                true,
                 outcome -> {
                     if (outcome instanceof SealOutcome.Sealed opened) {
                         commit(id, row, from, to, opened, end);
@@ -138,7 +139,8 @@ final class SimHealing {
         var from = fresh.replicas();
         boolean opens = fresh.origin() != null;
         if (!grant.set().equals(from)) {
-            return cluster.rules.setChange(grant, from, cluster.times());
+            return cluster.rules.setChange(
+                    new SealPlan(grant, from, fresh.hint(), cluster.times()));
         }
         SealPlan plan =
                 cluster.healed()
@@ -209,6 +211,7 @@ final class SimHealing {
                 new CatchUp(new SimRules.SimSession(parts), target, cluster.times()),
                 row,
                 null,
+                true,
                 _ -> {});
     }
 }

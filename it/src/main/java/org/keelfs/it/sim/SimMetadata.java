@@ -440,6 +440,7 @@ final class SimMetadata implements SimLeases.Port {
                 new FenceRound(row.id(), row.epoch(), row.replicas(), cluster.times()),
                 row,
                 originOf(row),
+                true,
                 outcome -> {
                     boolean fenced = outcome instanceof FenceOutcome.Fenced;
                     if (fenced) {
@@ -500,6 +501,7 @@ final class SimMetadata implements SimLeases.Port {
             Round<O> round,
             ChunkRow row,
             Membership.@Nullable CopySource origin,
+            boolean heals,
             Consumer<O> done) {
         new RoundRunner<>(
                         cluster,
@@ -513,7 +515,7 @@ final class SimMetadata implements SimLeases.Port {
                                                 : Membership.NEWEST,
                                         0,
                                         origin,
-                                        true),
+                                        heals),
                         round,
                         done)
                 .start();

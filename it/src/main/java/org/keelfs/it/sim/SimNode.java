@@ -119,7 +119,12 @@ final class SimNode {
 
     private void carryOut(
             RegisterRequest request, Membership membership, Consumer<RegisterReply> reply) {
-        register.onRequest(reply, request, membership, effects());
+        // R4: a node trusts only the hint of the capability, and that of a healer has none.
+        var trusted =
+                membership.heals() && request instanceof RegisterRequest.Promise promise
+                        ? new RegisterRequest.Promise(promise.chunk(), promise.epoch(), null)
+                        : request;
+        register.onRequest(reply, trusted, membership, effects());
         if (!cluster.rules.breaksTables()) {
             register.invariants(table.chunks(), cluster.whole());
         }

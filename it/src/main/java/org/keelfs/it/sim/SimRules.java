@@ -12,7 +12,6 @@ import org.keelfs.layout.PackRules;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.Payload;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Tables;
@@ -156,8 +155,8 @@ public class SimRules {
     }
 
     /** Seals the chunk on a new replica set, which is committed afterwards. */
-    public SealRound setChange(ChunkGrant grant, ReplicaSet from, RoundTimes times) {
-        return new SealRound(new SealPlan(grant, from, null, times));
+    public SealRound setChange(SealPlan plan) {
+        return new SealRound(plan);
     }
 
     // ---- packs ----

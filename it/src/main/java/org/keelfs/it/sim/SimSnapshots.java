@@ -175,6 +175,7 @@ final class SimSnapshots {
                 row.origin() == null ? cluster.rules.seal(plan) : cluster.rules.sealCopy(plan),
                 row,
                 metadata.originOf(row),
+                false,
                 outcome -> {
                     boolean opened =
                             outcome instanceof SealOutcome.Sealed

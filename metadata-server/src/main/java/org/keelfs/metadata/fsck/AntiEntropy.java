@@ -9,6 +9,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
@@ -73,8 +74,13 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
             LOG.info("Comparing all replicas of {}", nodes);
-            check.suspicious()
-                    .run(new ChunksOfNodes(parts.log(), nodes, this::lastEpoch)::next, this::heal);
+            var all =
+                    new ChunksOfNodes(
+                            parts.log(),
+                            nodes,
+                            epoch(parts.healer()::settledEpoch),
+                            () -> epoch(parts.epochs()::last));
+            check.suspicious().run(all::next, this::heal);
             report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
         }
     }
@@ -104,9 +110,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
         left = 0;
     }
 
-    private long lastEpoch() {
-        return CheckWaits.await(
-                CompletableFuture.supplyAsync(parts.epochs()::last, parts.executor()));
+    private long epoch(Supplier<Long> onExecutor) {
+        return CheckWaits.await(CompletableFuture.supplyAsync(onExecutor, parts.executor()));
     }
 
     private void heal(List<Verdict> found) throws InterruptedException {

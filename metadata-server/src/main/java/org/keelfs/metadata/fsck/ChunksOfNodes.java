@@ -17,20 +17,24 @@ import org.keelfs.namespace.Tables;
 /**
  * The chunks that have a replica on some nodes, a page at a time. A chunk that moves meanwhile may
  * escape the walk, and has a newer replica set then. So a second walk reads the chunks with newer
- * sets. Confined to the check's thread.
+ * sets. Only a chunk that moves in both walks may wait for the next comparison. Confined to the
+ * check's thread.
  */
 final class ChunksOfNodes {
     private final MetadataLog log;
     private final Set<NodeId> nodes;
+    private final long settledEpoch;
     private final LongSupplier lastEpoch;
     private NodeSetWalk walk = new NodeSetWalk(List.of());
     private long sinceMin;
     private int walksLeft = 2;
 
     /**
+     * @param settledEpoch no move that is in flight commits in this epoch or an earlier one
      * @param lastEpoch the last epoch that the server has drawn
      */
-    ChunksOfNodes(MetadataLog log, Set<NodeId> nodes, LongSupplier lastEpoch) {
+    ChunksOfNodes(MetadataLog log, Set<NodeId> nodes, long settledEpoch, LongSupplier lastEpoch) {
+        this.settledEpoch = settledEpoch;
         this.log = log;
         this.nodes = nodes;
         this.lastEpoch = lastEpoch;
@@ -61,7 +65,7 @@ final class ChunksOfNodes {
     private void beginWalk() {
         long sinceMax = lastEpoch.getAsLong();
         walk = new NodeSetWalk(log.readCommitted(this::sets), sinceMin, sinceMax);
-        sinceMin = sinceMax + 1;
+        sinceMin = settledEpoch + 1;
         walksLeft--;
     }
 

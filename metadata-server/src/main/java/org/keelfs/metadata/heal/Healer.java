@@ -47,9 +47,6 @@ public final class Healer {
     /** Chunks that are looked at again in one batch, to begin their move. */
     private static final int TRIES = 64;
 
-    /** Pause before another attempt for the same chunk. */
-    private static final long RETRY_NS = 2_000_000_000L;
-
     /** Chunks whose spare replicas are known. Those of others stay until the next report. */
     private static final int SPARES_MAX = 1_024;
 
@@ -68,12 +65,10 @@ public final class Healer {
     private final FamilyMoves families = new FamilyMoves();
     private final HealingProgress progress = new HealingProgress();
 
-    private final MoveWindow moving = new MoveWindow();
+    private final MoveWindow moving;
 
     /** Orders that run or wait for their next attempt, beyond which no node can ask for more. */
     private static final int ORDERS_MAX = 50_000;
-
-    private final Map<ChunkId, Long> retryNs = new LinkedHashMap<>();
 
     /** Nodes outside of a chunk's set that may have sectors which a member has lost. */
     private final Map<ChunkId, Set<NodeId>> spares = new LinkedHashMap<>();
@@ -104,6 +99,7 @@ public final class Healer {
         this.nodes = nodes;
         this.census = census;
         this.afterMs = afterMs;
+        this.moving = new MoveWindow(epochs::last);
         this.driver =
                 new MoveDriver(log, executor, clock, nodes, links, layouts, issuer, lostRanges);
         this.dueNs = clock.nanoTime();
@@ -171,7 +167,7 @@ public final class Healer {
         if (nowNs - reviewNs < 0) {
             return;
         }
-        reviewNs = nowNs + RETRY_NS;
+        reviewNs = nowNs + MoveWindow.RETRY_NS;
         int asked = 0;
         for (LostRanges.LostPart part : lostRanges.all()) {
             var holder = new ReplicaSet(List.of(part.node()));
@@ -192,6 +188,11 @@ public final class Healer {
     /** Chunks that are being moved now, and fragments that are being rebuilt. */
     public int movingChunks() {
         return moving.size() + packs.rebuildingCount();
+    }
+
+    /** {@link MoveWindow#settledEpoch}. */
+    public long settledEpoch() {
+        return moving.settledEpoch();
     }
 
     /** The present healing. */
@@ -229,6 +230,7 @@ public final class Healer {
     public void tick() {
         long nowNs = clock.nanoTime();
         nodes.tick(nowNs);
+        moving.endPauses(nowNs);
         lookAtNodes(nowNs);
         if (log.read(Restores::isPending)) {
             return; // A move ends with a deletion, and the rows may be older than the replicas.
@@ -309,7 +311,7 @@ public final class Healer {
             wish = round.first();
         }
         if (round.isOver()) {
-            retryNs.values().removeIf(retry -> nowNs - retry >= 0);
+
             if (families.count() > 0) {
                 round.retrySoon();
             }
@@ -357,11 +359,7 @@ public final class Healer {
         if (fills) {
             families.onMove(row, move);
         }
-        Long retry = retryNs.get(chunk);
-        boolean waits =
-                moving.contains(chunk)
-                        || moving.waits(chunk)
-                        || (retry != null && nowNs - retry < 0);
+        boolean waits = moving.isBusy(chunk) || moving.waits(chunk);
         if (!waits && row.isMovable()) {
             move(row, move, small, fills);
             return;
@@ -429,12 +427,11 @@ public final class Healer {
 
     private void search(NodeId node, ChunkId chunk) {
         ChunkRow row = log.read(tables -> tables.chunk(chunk));
-        Long retry = retryNs.get(chunk);
-        boolean waits = moving.contains(chunk) || (retry != null && clock.nanoTime() - retry < 0);
+
         if (row != null
                 && row.replicas().contains(node)
-                && !waits
-                && moving.size() + retryNs.size() < ORDERS_MAX) {
+                && !moving.isBusy(chunk)
+                && moving.busyCount() < ORDERS_MAX) {
             Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
             sources.addAll(spares.getOrDefault(chunk, Set.of()));
             var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));
@@ -449,9 +446,9 @@ public final class Healer {
 
     private void end(ChunkId chunk, @Nullable Throwable failure) {
         moving.onEnded(chunk);
-        retryNs.remove(chunk);
+
         if (failure != null) {
-            retryNs.put(chunk, clock.nanoTime() + RETRY_NS);
+            moving.onFailed(chunk, clock.nanoTime());
             String why = Futures.cause(failure).getMessage();
             limited.say("move", "%s is not moved yet: %s".formatted(chunk, why));
         }

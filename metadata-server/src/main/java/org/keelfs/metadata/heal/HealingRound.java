@@ -39,6 +39,9 @@ final class HealingRound {
     /** Equally urgent sets take turns with so many chunks, so that all their nodes copy. */
     private static final int TURN_ROWS = 64;
 
+    /** Ticks of lesser moves until urgent chunks get another look: half a minute. */
+    private static final int LESSER_TICKS = 300;
+
     /** Pause before the next round while chunks are on their way or have to be tried again. */
     private static final long PAUSE_NS = 2_000_000_000L;
 
@@ -68,6 +71,9 @@ final class HealingRound {
     private boolean cut;
 
     private String needs = "";
+
+    /** Ticks left for lesser moves; 0: the round has had no urgent move. */
+    private int lesserTicks;
 
     /**
      * A chunk with a replica that has to move.
@@ -208,7 +214,20 @@ final class HealingRound {
             sets.clear();
             cut = true;
         }
+        limitLesserMoves();
         return this;
+    }
+
+    /** An urgent move may fail, or leave another one. Rebalancing behind it may take days. */
+    private void limitLesserMoves() {
+        if (!wishes.isEmpty() && wishes.first().urgency() < MoveChooser.RACK) {
+            lesserTicks = LESSER_TICKS;
+        } else if (lesserTicks > 0 && --lesserTicks == 0) {
+            sets.clear();
+            wishes.clear();
+            cut = true;
+            unfinished = true;
+        }
     }
 
     private void add(int urgency, PendingSet set) {

@@ -182,6 +182,7 @@ final class MoveDriver {
                         timeoutMs)
                 .thenComposeAsync(
                         reply -> {
+                            requireWanted(fresh.replicas(), reseal.to());
                             var there = reply.getDigest();
                             var digest = new Digest(there.getHigh(), there.getLow());
                             return layouts.commitChange(fresh, reseal.to(), digest)
@@ -195,6 +196,16 @@ final class MoveDriver {
                                             executor);
                         },
                         executor);
+    }
+
+    /** A drain or a removal has not counted the chunks that were still on their way to the node. */
+    private void requireWanted(ReplicaSet before, ReplicaSet after) {
+        for (NodeId node : after.nodes()) {
+            FsException.require(
+                    before.contains(node) || !nodes.isGivenUp(node),
+                    Errno.EAGAIN,
+                    "its new node is drained or removed");
+        }
     }
 
     /** Orders the leaving nodes to delete their replicas, unless the sealer lacks sectors. */

@@ -1,9 +1,11 @@
 package org.keelfs.metadata.heal;
 
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.Map;
 import java.util.SequencedMap;
-import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
@@ -32,16 +34,29 @@ final class MoveWindow {
     private static final long SMALL_BYTES_MAX =
             (long) MessageLimits.SMALL_CHUNK_SECTORS_MAX * SectorRun.SECTOR_BYTES;
 
-    private final Set<ChunkId> small = new HashSet<>();
+    /** Pause before another attempt for the same chunk. */
+    static final long RETRY_NS = 2_000_000_000L;
+
+    private final LongSupplier lastEpoch;
+
+    /** Like {@link #others}, with the last epoch at the begin of each order. */
+    private final Map<ChunkId, Long> small = new HashMap<>();
 
     /** Large moves, repairs, and the orders of administrators. */
-    private final Set<ChunkId> others = new HashSet<>();
+    private final Map<ChunkId, Long> others = new HashMap<>();
+
+    /** The next attempts of failed orders, the earliest first. */
+    private final SequencedMap<ChunkId, Long> retryNs = new LinkedHashMap<>();
 
     /** Large chunks that wait, the oldest first. True: the move only evens out the disks. */
     private final SequencedMap<ChunkId, Boolean> waiting = new LinkedHashMap<>();
 
     private int nodes;
     private long bytesPerSecond;
+
+    MoveWindow(LongSupplier lastEpoch) {
+        this.lastEpoch = lastEpoch;
+    }
 
     /** Sets the number of living nodes, and the rate limit of each. */
     void resize(int livingNodes, long newBytesPerSecond) {
@@ -51,7 +66,7 @@ final class MoveWindow {
 
     /** Whether an order for the chunk is in flight. */
     boolean contains(ChunkId chunk) {
-        return small.contains(chunk) || others.contains(chunk);
+        return small.containsKey(chunk) || others.containsKey(chunk);
     }
 
     /** Orders in flight. */
@@ -60,12 +75,41 @@ final class MoveWindow {
     }
 
     void onBegun(ChunkId chunk, boolean isSmall) {
-        (isSmall ? small : others).add(chunk);
+        (isSmall ? small : others).put(chunk, lastEpoch.getAsLong());
     }
 
     void onEnded(ChunkId chunk) {
         small.remove(chunk);
         others.remove(chunk);
+        retryNs.remove(chunk);
+    }
+
+    /** The chunk's order has ended without success. */
+    void onFailed(ChunkId chunk, long nowNs) {
+        retryNs.putLast(chunk, nowNs + RETRY_NS);
+    }
+
+    /** Forgets the failures whose pause is over. A round may have millions of them. */
+    void endPauses(long nowNs) {
+        while (!retryNs.isEmpty() && nowNs - retryNs.firstEntry().getValue() >= 0) {
+            retryNs.pollFirstEntry();
+        }
+    }
+
+    /** Whether an order for the chunk is in flight, or has just failed. */
+    boolean isBusy(ChunkId chunk) {
+        return contains(chunk) || retryNs.containsKey(chunk);
+    }
+
+    /** The number of such chunks. */
+    int busyCount() {
+        return size() + retryNs.size();
+    }
+
+    /** Each replica set that is committed from now on has a later epoch than this one. */
+    long settledEpoch() {
+        return Stream.concat(small.values().stream(), others.values().stream())
+                .reduce(lastEpoch.getAsLong(), Math::min);
     }
 
     /** The move of this chunk has ended without a copy, because the chunk is large. */

@@ -52,10 +52,11 @@ class ChunksOfNodesTest {
                         scratch, StoreBudget.SMALL, Thread.ofPlatform().factory(), fatal::add)) {
             LongStream.rangeClosed(1, COUNT).forEach(id -> put(log, id, 1, 2, 3, 4));
             put(log, COUNT + 1, 1, 1, 3, 4);
-            var epoch = new AtomicLong(1);
-            var chunks = new ChunksOfNodes(log, Set.of(new NodeId(2)), epoch::get);
+            // The move of the last chunk has drawn epoch 2, and commits during the walk.
+            var epoch = new AtomicLong(2);
+            var chunks = new ChunksOfNodes(log, Set.of(new NodeId(2)), 1, epoch::get);
             var found = new ArrayList<>(chunks.next());
-            put(log, COUNT, epoch.incrementAndGet(), 1, 2, 3);
+            put(log, COUNT, 2, 1, 2, 3);
             for (var page = chunks.next(); !page.isEmpty(); page = chunks.next()) {
                 found.addAll(page);
                 page.forEach(row -> put(log, row.id().value(), epoch.incrementAndGet(), 2, 3, 4));

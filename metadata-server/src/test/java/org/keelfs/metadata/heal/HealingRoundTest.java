@@ -197,4 +197,31 @@ class HealingRoundTest {
         round.retrySoon();
         assertTrue(round.pauseNs() < idle / 100);
     }
+
+    /** The chunk needs a second move, or its first one fails. Lesser moves may take days. */
+    @Test
+    void lesserMovesDoNotKeepAnUrgentChunkWaiting() {
+        rows.addChunks(1, 1, 1, 3, 8);
+        rows.addChunks(2, 2 * HealingRound.TICK_ROWS, 4, 5, 6);
+        count();
+        oneMoveInEachTick();
+        assertTrue(round.isOver() && round.isUnfinished() && !round.endsWalk());
+    }
+
+    @Test
+    void aRoundOfLesserMovesAloneGoesOn() {
+        rows.addChunks(2, 2 * HealingRound.TICK_ROWS, 4, 5, 6);
+        count();
+        oneMoveInEachTick();
+        assertFalse(round.isOver());
+    }
+
+    private void oneMoveInEachTick() {
+        for (int tick = 0; tick < 600 && !round.isOver(); tick++) {
+            if (round.findMoves(rows.tables, chooser).first()
+                    instanceof HealingRound.PendingMove wish) {
+                round.remove(wish);
+            }
+        }
+    }
 }

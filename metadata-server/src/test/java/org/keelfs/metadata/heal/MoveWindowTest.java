@@ -10,8 +10,8 @@ import org.keelfs.wire.MessageLimits;
 
 final class MoveWindowTest {
     private static final long RATE = 64 << 20;
-    private final MoveWindow window = new MoveWindow();
     private long chunks;
+    private final MoveWindow window = new MoveWindow(() -> chunks);
 
     private int beginSmall(boolean fills) {
         int count = 0;
@@ -74,5 +74,27 @@ final class MoveWindowTest {
         window.resize(4, RATE);
         findLarge(16, true);
         assertEquals(2, beginLarge(false));
+    }
+
+    @Test
+    void aFailureIsForgottenAfterItsPause() {
+        window.onFailed(new ChunkId(1), 0);
+        window.onFailed(new ChunkId(2), 1);
+        window.onFailed(new ChunkId(1), 2);
+        window.endPauses(MoveWindow.RETRY_NS + 1);
+        assertTrue(window.isBusy(new ChunkId(1)));
+        assertEquals(1, window.busyCount());
+    }
+
+    @Test
+    void anOrderInFlightHoldsTheSettledEpochBack() {
+        window.onBegun(new ChunkId(++chunks), false);
+        window.onBegun(new ChunkId(++chunks), true);
+        chunks = 9;
+        assertEquals(1, window.settledEpoch());
+        window.onEnded(new ChunkId(1));
+        assertEquals(2, window.settledEpoch());
+        window.onEnded(new ChunkId(2));
+        assertEquals(9, window.settledEpoch());
     }
 }

@@ -10,13 +10,10 @@ import org.keelfs.layout.LayoutDecision;
 import org.keelfs.layout.LayoutRules;
 import org.keelfs.layout.Sealing;
 import org.keelfs.model.InodeId;
-import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.GarbageRow;
 import org.keelfs.namespace.Tables;
-import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.Hint;
-import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.WholeChunk;
@@ -118,8 +115,8 @@ final class ServerMutants {
     /** The new replica set is committed before it has the chunk. */
     static final class CommitsBeforeInstall extends SimRules {
         @Override
-        public SealRound setChange(ChunkGrant grant, ReplicaSet from, RoundTimes times) {
-            return new SealRound(new SealPlan(grant, from, null, times)) {
+        public SealRound setChange(SealPlan plan) {
+            return new SealRound(plan) {
                 @Override
                 protected int openingQuorum() {
                     return 0;
