@@ -52,8 +52,8 @@ public final class BufferedFileData implements FileData, AutoCloseable {
     private static final long GRACE_MS = 1_000;
 
     /**
-     * Encrypted runs in flight: twice the sender's window, for replicas that are slow to take
-     * theirs.
+     * Encrypted runs in flight: over twice the sender's window. So two files with silent nodes
+     * leave room for others.
      */
     private static final long CIPHERTEXT_BYTES_MAX = 56L << 20;
 

@@ -36,7 +36,7 @@ final class RunSender {
      * a window of its own: when its nodes are silent, others go on. {@link DataParts#ciphertexts}
      * limits all files together.
      */
-    static final int WINDOW_SECTORS = 28 * RunSplitter.RUN_SECTORS_MAX;
+    static final int WINDOW_SECTORS = 26 * RunSplitter.RUN_SECTORS_MAX;
 
     /**
      * So few sectors are sent in one frame. With more, the nodes should work while the rest is

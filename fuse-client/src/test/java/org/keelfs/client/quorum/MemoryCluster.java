@@ -75,7 +75,9 @@ public final class MemoryCluster implements AutoCloseable {
     private final AtomicLong sessions = new AtomicLong();
 
     /** Stands for the lease of all files. Another session takes it with its first layout. */
-    private final AtomicReference<long[]> lease = new AtomicReference<>(new long[1]);
+    private final AtomicReference<Held> lease = new AtomicReference<>(new Held(0, 0));
+
+    private record Held(long session, long grants) {}
 
     private final Map<ChunkPosition, Row> rows = new HashMap<>();
     private int firstMember = 1;
@@ -200,12 +202,13 @@ public final class MemoryCluster implements AutoCloseable {
 
         @Override
         public ReadRound.ReadLease lease(InodeId inode) {
-            long[] mine = take();
+            Held mine = take();
             return () -> leaseHeld && leaseInTime && lease.get().equals(mine);
         }
 
-        private long[] take() {
-            return lease.updateAndGet(held -> held[0] == session ? held : new long[] {session});
+        private Held take() {
+            return lease.updateAndGet(
+                    held -> held.session == session ? held : new Held(session, held.grants + 1));
         }
     }
 
