@@ -485,7 +485,7 @@ class SectorStoreTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {6, 8})
+    @ValueSource(ints = {7, 9})
     void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format) throws Exception {
         var files = new MemoryFiles();
         var history = new ArrayList<Logged>();
