@@ -111,14 +111,14 @@ final class ExplainedWaitsTest {
     void aDirectReaderCanBeKilled() {
         String write = "cd '%s'; head -c 4096 /dev/urandom > direct; sync direct";
         cluster.shell(write.formatted(cluster.mount(2)), SHELL).orThrow();
-        cluster.pause("node1");
-        cluster.pause("node2");
+        // One current replica would be enough for the read (R13).
+        List<String> nodes = List.of("node1", "node2", "node3");
+        nodes.forEach(cluster::pause);
         try {
             String read = "timeout 2 dd if=direct of=/dev/null bs=4k iflag=direct || echo $?";
             assertEquals("124\n", cluster.shell(read, SOON).orThrow());
         } finally {
-            cluster.resume("node1");
-            cluster.resume("node2");
+            nodes.forEach(cluster::resume);
         }
     }
 
