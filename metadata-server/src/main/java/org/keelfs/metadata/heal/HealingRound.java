@@ -87,7 +87,7 @@ final class HealingRound {
      */
     private record PendingSet(NodeSet nodeSet, NodeSetWalk walk, long unread) {}
 
-    /** What differs between chunks and packs. An urgency is NONE if nothing has to move. */
+    /** The rules for chunks, or those for packs. An urgency is NONE if nothing has to move. */
     private interface Judge {
         int urgency(NodeSet nodeSet);
 
