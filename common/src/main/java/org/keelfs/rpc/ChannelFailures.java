@@ -70,9 +70,20 @@ final class ChannelFailures {
             case ConnectException _ -> "connection refused";
             case SSLException e -> "TLS: " + readable(String.valueOf(e.getMessage()));
             case GarbledFrameException e -> "nonsense received: " + e.getMessage();
-            case IOException e -> String.valueOf(e.getMessage());
+            case IOException e -> withoutCall(String.valueOf(e.getMessage()));
             default -> root.toString();
         };
+    }
+
+    /**
+     * An example of Netty's messages: recvAddress(..) failed with error(-104): Connection reset by
+     * peer.
+     */
+    private static String withoutCall(String message) {
+        int end = message.indexOf("): ");
+        return end >= 0 && message.contains("(..) failed")
+                ? message.substring(end + "): ".length()).toLowerCase(Locale.ROOT)
+                : message;
     }
 
     private static boolean isUnreachable(ConnectException failure) {

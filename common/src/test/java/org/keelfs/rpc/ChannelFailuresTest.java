@@ -28,6 +28,14 @@ final class ChannelFailuresTest {
                 new ConnectTimeoutException("connection timed out after 5000 ms"));
     }
 
+    @Test
+    void aSystemErrorHasNeitherCallNorNumber() {
+        assertDescribed(
+                "connection reset by peer",
+                new IOException(
+                        "recvAddress(..) failed with error(-104): Connection reset by peer"));
+    }
+
     private static void assertDescribed(String expected, IOException failure) {
         assertEquals(expected, ChannelFailures.describe(failure));
     }
