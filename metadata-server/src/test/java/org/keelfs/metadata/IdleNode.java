@@ -23,6 +23,9 @@ final class IdleNode implements AutoCloseable {
     /** Where orders to move a chunk wait for the test. Null: they fail. */
     volatile @Nullable Queue<RpcRequest> moves;
 
+    /** Where probes wait for the test. Null: they are answered. */
+    volatile @Nullable Queue<RpcRequest> probes;
+
     IdleNode(TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
         listener = listen(0);
@@ -36,7 +39,11 @@ final class IdleNode implements AutoCloseable {
     private void answer(RpcRequest request) {
         if (request.method() == RpcMethod.SECTORS
                 && request.decode(SectorBatchRequest.parser()).getOpsCount() == 0) {
-            request.reply(SectorBatchReply.getDefaultInstance());
+            if (probes instanceof Queue<RpcRequest> held) {
+                held.add(request);
+            } else {
+                request.reply(SectorBatchReply.getDefaultInstance());
+            }
         } else if (request.method() == RpcMethod.MOVE_CHUNK
                 && moves instanceof Queue<RpcRequest> held) {
             held.add(request);

@@ -23,6 +23,7 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
@@ -308,5 +309,24 @@ final class NodeHealthTest {
                 mount.layout(file, 0, true, 0).getReplicasList().stream()
                         .map(r -> r.getNode())
                         .toList());
+    }
+
+    /** The probe of a silent node takes seconds. Mounts write meanwhile. */
+    @Test
+    void aChunkThatArrivesDuringTheProbesIsCounted() throws Exception {
+        add(8, 8, 8, 0);
+        var probes = new LinkedBlockingQueue<RpcRequest>();
+        ports.get(1).probes = probes;
+        // The server begins no probes of its own while this one is open.
+        Objects.requireNonNull(probes.poll(10, TimeUnit.SECONDS));
+        var request = RemoveNodeRequest.newBuilder().setNode("node1").build();
+        var removal = admin.call(RpcMethod.REMOVE_NODE, request, TestServer.TIMEOUT_MS);
+        RpcRequest probe = Objects.requireNonNull(probes.poll(10, TimeUnit.SECONDS));
+        assertEquals(0, newChunk().getErrno());
+        probe.fail(RpcStatus.UNREACHABLE, "the node is gone");
+
+        assertRefused(
+                TestServer.decode(removal.join(), NodeReply.parser()),
+                "1 of its 1 chunk could not be used");
     }
 }

@@ -38,8 +38,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Orders of administrators about storage nodes. An order is refused if the cluster could not work
- * after it. The decision waits for a count of the chunks, and then asks the nodes: heartbeats show
- * a death only after some seconds. Confined to the service's executor.
+ * after it. The decision first asks the nodes: heartbeats show a death only after some seconds. A
+ * silent node delays that, so the chunks are counted afterwards. Confined to the service's
+ * executor.
  */
 public final class NodeOrders {
     private static final Logger LOG = LoggerFactory.getLogger(NodeOrders.class);
@@ -123,16 +124,21 @@ public final class NodeOrders {
             RpcRequest rpc,
             boolean asks,
             Function<Set<NodeId>, CompletableFuture<NodeReply>> order) {
-        census.afterNextCount(
-                _ -> {
-                    CompletableFuture<Set<NodeId>> answering =
-                            asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
-                    CallAnswers.send(
-                            rpc,
-                            answering
-                                    .thenComposeAsync(order, executor)
-                                    .exceptionallyCompose(NodeOrders::refusal));
-                });
+        CompletableFuture<Set<NodeId>> answering =
+                asks ? probes.answering() : CompletableFuture.completedFuture(Set.of());
+        CallAnswers.send(
+                rpc,
+                answering
+                        .thenComposeAsync(this::afterCount, executor)
+                        .thenComposeAsync(order, executor)
+                        .exceptionallyCompose(NodeOrders::refusal));
+    }
+
+    /** Completes when all present chunks have been counted. */
+    private CompletableFuture<Set<NodeId>> afterCount(Set<NodeId> answering) {
+        var counted = new CompletableFuture<Set<NodeId>>();
+        census.afterNextCount(_ -> counted.complete(answering));
+        return counted;
     }
 
     private static CompletableFuture<NodeReply> refusal(Throwable failure) {
