@@ -52,7 +52,6 @@ import org.keelfs.model.InodeId;
 import org.keelfs.process.Release;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcCaller;
-import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
@@ -80,9 +79,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClientStack implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientStack.class);
-
-    /** One event loop encrypts all frames of a connection. So more loops need more connections. */
-    private static final int NODE_CONNECTIONS = Math.max(2, RpcConfig.DEFAULT.eventLoops() / 2);
 
     private static final int DIRECTORIES_MAX = 20_000;
 
@@ -155,7 +151,7 @@ public final class ClientStack implements AutoCloseable {
         closers.push(blocking::shutdownNow);
         ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
         closers.push(notifier::shutdownNow);
-        this.transport = new RpcTransport(tls(), RpcConfig.DEFAULT);
+        this.transport = ClientNetwork.transport(tls());
         closers.push(transport::close);
         closers.push(timer::shutdownNow);
         var incoming =
@@ -180,7 +176,7 @@ public final class ClientStack implements AutoCloseable {
                 new NamespaceWriter(
                         session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
-        this.nodes = newNodeConnections(quorum);
+        this.nodes = ClientNetwork.nodes(transport, quorum);
         closers.push(nodes.missed()::awaitSettled);
         var io =
                 new ChunkIo(
@@ -287,12 +283,6 @@ public final class ClientStack implements AutoCloseable {
                 closers.forEach(Runnable::run);
             }
         }
-    }
-
-    private NodeConnections newNodeConnections(QuorumConfig quorum) {
-        return new NodeConnections(
-                (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
-                quorum);
     }
 
     private BlockParts newBlockParts(ChunkIo io) {

@@ -1,0 +1,29 @@
+package org.keelfs.client.mount;
+
+import java.io.IOException;
+import org.keelfs.client.quorum.NodeConnections;
+import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.rpc.RpcConfig;
+import org.keelfs.rpc.RpcTransport;
+import org.keelfs.security.tls.TlsIdentity;
+
+/** Makes the connections of a client. */
+final class ClientNetwork {
+    /** One event loop encrypts all frames of a connection. So more loops need more connections. */
+    private static final int NODE_CONNECTIONS = Math.max(2, RpcConfig.DEFAULT.eventLoops() / 2);
+
+    private ClientNetwork() {}
+
+    /**
+     * @throws IOException when the certificate cannot be used
+     */
+    static RpcTransport transport(TlsIdentity identity) throws IOException {
+        return new RpcTransport(identity, RpcConfig.DEFAULT);
+    }
+
+    static NodeConnections nodes(RpcTransport transport, QuorumConfig quorum) {
+        return new NodeConnections(
+                (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
+                quorum);
+    }
+}
