@@ -139,6 +139,11 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
+        /** The servers listen where the far side of this network reaches them. */
+        public Builder reachableFrom(FarNetwork network) {
+            return setting("host", network.address(1)).setting("metadata-host", network.address(1));
+        }
+
         /** Number of storage nodes. */
         public Builder nodes(int count) {
             nodes = count;

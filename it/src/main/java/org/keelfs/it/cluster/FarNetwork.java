@@ -7,10 +7,13 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicLong;
+import org.awaitility.Awaitility;
 
 /**
  * A separate network for the processes of a distant host, behind a router that can drop packets.
- * Needs root, iproute2 and util-linux. Used by one thread at a time.
+ * The far host has a name of its own. Needs root, iproute2 and util-linux. Used by one thread at a
+ * time.
  *
  * <pre>
  *   this host                      router (namespace)                       far (namespace)
@@ -33,9 +36,23 @@ public final class FarNetwork implements AutoCloseable {
 
     private static final Path ROOT = Path.of("/");
 
+    /** Only the processes of wirefilter run in the router. */
+    private static final String REMOVE_LINE =
+            """
+            ip -n $router link del outer || true
+            ip -n $name link del net || true
+            kill -KILL $(ip netns pids $router) || true
+            """;
+
+    private static final Duration QUIET_TIMEOUT = Duration.ofSeconds(150);
+
+    /** A link that is not idle carries more bytes in each interval of {@link #awaitQuiet}. */
+    private static final long QUIET_BYTES_MAX = 20_000;
+
     private final int number;
     private final String name;
     private final Thread atExit = new Thread(this::takeAway, "far-network-at-exit");
+    private boolean hasWirefilter;
 
     private FarNetwork(int number) {
         this.number = number;
@@ -87,32 +104,65 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     private void connect() {
-        run("""
-                        ip netns add $router
-                        ip link add $name type veth peer name inner netns $router
-                        ip -n $router link add outer type veth peer name net netns $name
-                        ip addr add $net.1/25 dev $name
-                        ip link set dev $name up
-                        ip -n $router addr add $net.126/25 dev inner
-                        ip -n $router link set dev inner up
-                        ip -n $router addr add $net.129/25 dev outer
-                        ip -n $router link set dev outer up
-                        ip -n $name addr add $net.130/25 dev net
-                        ip -n $name link set dev net up
-                        ip -n $name link set dev lo up
-                        ip -n $name route add default via $net.129
-                        ip route add $net.128/25 via $net.126
-                        # A /proc of its own, as containers may show one that cannot be written. With rp_filter a
-                        # route that swallows packets swallows those of the other direction as well.
-                        nsenter --net=/var/run/netns/$router unshare --mount sh -ec '
-                            mount -t proc proc /proc
-                            echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter
-                            echo 1 >/proc/sys/net/ipv4/ip_forward'
-                        """
-                        .replace("$router", router())
-                        .replace("$name", name)
-                        .replace("$net", "198.18." + number))
-                .orThrow();
+        configure(
+                """
+                ip netns add $router
+                ip link add $name type veth peer name inner netns $router
+                ip addr add $net.1/25 dev $name
+                ip link set dev $name up
+                ip -n $router addr add $net.126/25 dev inner
+                ip -n $router link set dev inner up
+                ip -n $name link set dev lo up
+                ip route add $net.128/25 via $net.126
+                # A /proc of its own, as containers may show one that cannot be written. With rp_filter a
+                # route that swallows packets swallows those of the other direction as well.
+                nsenter --net=/var/run/netns/$router unshare --mount sh -ec '
+                    mount -t proc proc /proc
+                    echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter
+                    echo 1 >/proc/sys/net/ipv4/ip_forward'
+                """);
+        layLine(LineShape.UNLIMITED);
+    }
+
+    /** Makes the link between the router and the far side. */
+    private void layLine(LineShape shape) {
+        hasWirefilter = shape.needsWirefilter();
+        if (hasWirefilter) {
+            // Many kernels lack netem. A tap device has no offloads, so each loss is one packet.
+            configure(
+                    """
+                    ip -n $router tuntap add outer mode tap
+                    ip -n $router tuntap add net mode tap
+                    nsenter --net=/var/run/netns/$router dpipe vde_plug tap://outer \\
+                        = wirefilter -d %s -l %d = vde_plug tap://net &
+                    for tap in outer net; do
+                        ip -n $router link set dev $tap up
+                        until [[ $(ip -n $router link show dev $tap) == *LOWER_UP* ]]; do kill -0 $!; sleep 0.02; done
+                    done
+                    ip -n $router link set dev net netns $name
+                    """
+                            .formatted(shape.roundTripMs() / 2.0, shape.lossPercent()));
+        } else {
+            configure("ip -n $router link add outer type veth peer name net netns $name");
+        }
+        configure(
+                """
+                ip -n $router addr add $net.129/25 dev outer
+                ip -n $router link set dev outer up
+                ip -n $name addr add $net.130/25 dev net
+                ip -n $name link set dev net up
+                ip -n $name route add default via $net.129
+                """);
+    }
+
+    private String configure(String script) {
+        return run(withNames(script)).orThrow();
+    }
+
+    private String withNames(String script) {
+        return script.replace("$router", router())
+                .replace("$name", name)
+                .replace("$net", "198.18." + number);
     }
 
     private String router() {
@@ -137,8 +187,20 @@ public final class FarNetwork implements AutoCloseable {
 
     /** First words of a command that runs on the far side. Files and mounts are the same there. */
     public List<String> enter() {
+        return enter(name, "far");
+    }
+
+    static List<String> enter(String namespace, String hostname) {
         // "ip netns exec" would not do: its mounts are invisible to others.
-        return List.of("nsenter", "--net=/var/run/netns/" + name);
+        return List.of(
+                "nsenter",
+                "--net=/var/run/netns/" + namespace,
+                "unshare",
+                "--uts",
+                "sh",
+                "-c",
+                "hostname " + hostname + " && exec \"$@\"",
+                "sh");
     }
 
     /** Takes down the far side's link. */
@@ -166,30 +228,89 @@ public final class FarNetwork implements AutoCloseable {
                 .orThrow();
     }
 
-    /** Limits both directions of the far side's line. {@link #reconnect} does not undo this. */
-    public void narrow(int megabitsPerSecond) {
-        String limit = " root tbf rate " + megabitsPerSecond + "mbit burst 64k latency 100ms\n";
-        run("tc -n %s qdisc replace dev net%s tc -n %s qdisc replace dev outer%s"
-                        .formatted(name, limit, router(), limit))
-                .orThrow();
+    /**
+     * Changes the far side's line. Connections go on, and {@link #reconnect} does not undo this.
+     * The servers reach each other at full speed. A delay or a loss needs the packages
+     * vde-wirefilter and vdeplug, and restarts the counters.
+     */
+    public void shape(LineShape shape) {
+        if (hasWirefilter || shape.needsWirefilter()) {
+            configure(REMOVE_LINE);
+            layLine(shape);
+        }
+        int rate = shape.megabitsPerSecond();
+        // The bucket holds 10 ms, so a late timer costs no throughput.
+        String change =
+                rate == 0
+                        ? "replace dev %s root pfifo"
+                        : "replace dev %s root tbf rate "
+                                + rate
+                                + "mbit latency 100ms burst "
+                                + Math.max(64 << 10, rate * 1250);
+        configure("tc -n $name qdisc " + change.formatted("net"));
+        configure("tc -n $router qdisc " + change.formatted("outer"));
     }
 
-    /** Bytes that the far side has sent and received, with all headers. */
+    /**
+     * Chooses the congestion control of new TCP connections over the line, at both ends, until the
+     * next {@link #shape}.
+     *
+     * @return false if the kernel does not have this algorithm
+     */
+    public boolean useCongestionControl(String algorithm) {
+        return run(withNames(
+                                """
+                                ip -n $name route replace default via $net.129 congctl %1$s
+                                ip route replace $net.128/25 via $net.126 congctl %1$s
+                                """
+                                        .formatted(algorithm)))
+                        .exitCode()
+                == 0;
+    }
+
+    /** Bytes that the far side has sent, with headers. Offloaded segments share one header. */
+    public long bytesSent() {
+        return counter("$10");
+    }
+
+    /** Bytes that the far side has sent and received. */
     public long bytesOnLine() {
-        String sum =
-                "ip netns exec %s awk '/net:/ { print $2 + $10 }' /proc/net/dev".formatted(name);
-        return Long.parseLong(run(sum).orThrow().strip());
+        return counter("$2 + $10");
+    }
+
+    private long counter(String columns) {
+        return Long.parseLong(
+                configure(
+                        "nsenter --net=/var/run/netns/$name awk '/ net:/ { printf \"%.0f\", "
+                                + columns
+                                + " }' /proc/net/dev"));
+    }
+
+    /**
+     * Waits until the line is almost idle for an interval. The third replica of a write may be
+     * behind the majority.
+     */
+    public void awaitQuiet(Duration interval) {
+        var last = new AtomicLong(bytesOnLine());
+        Awaitility.await("an idle line")
+                .pollInSameThread()
+                .atMost(QUIET_TIMEOUT)
+                .pollInterval(interval)
+                .until(
+                        () -> {
+                            long now = bytesOnLine();
+                            return now - last.getAndSet(now) < QUIET_BYTES_MAX;
+                        });
     }
 
     /** Restores all links and full speed. */
     public void reconnect() {
-        run("""
-                        ip -n $router route flush type blackhole
-                        ip -n $router link set dev outer up
-                        tc -n $router qdisc del dev inner root 2>/dev/null || true
-                        """
-                        .replace("$router", router()))
-                .orThrow();
+        configure(
+                """
+                ip -n $router route flush type blackhole
+                ip -n $router link set dev outer up
+                tc -n $router qdisc del dev inner root 2>/dev/null || true
+                """);
     }
 
     private static Shell.Result run(String script) {
@@ -205,12 +326,10 @@ public final class FarNetwork implements AutoCloseable {
 
     private void takeAway() {
         boolean interrupted = Thread.interrupted();
-        // The other ends of both links disappear with the first two.
         run(
-                "ip link del %s; ip -n %s link del outer; ip netns del %s; ip netns del %s"
-                        .formatted(name, router(), router(), name)
-                        .replace("; ", " || true; ")
-                        .concat(" || true"));
+                withNames(
+                        REMOVE_LINE
+                                + "ip link del $name || true; ip netns del $router || true; ip netns del $name"));
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

@@ -64,15 +64,7 @@ public final class HostNamespaces implements AutoCloseable {
 
     /** First words of a command that runs on a host, from 1. */
     public List<String> enter(int host) {
-        return List.of(
-                "nsenter",
-                "--net=/var/run/netns/" + PREFIX + number + "-" + host,
-                "unshare",
-                "--uts",
-                "sh",
-                "-c",
-                "hostname host" + host + " && exec \"$@\"",
-                "sh");
+        return FarNetwork.enter(PREFIX + number + "-" + host, "host" + host);
     }
 
     /** The address of a host, from 1. */

@@ -355,7 +355,7 @@ final class CutOffTest {
         String put = "echo text | %s %s/scripts/keelfs put --dir %s - put";
         shell(
                         put.formatted(
-                                String.join(" ", network.enter()),
+                                "'" + String.join("' '", network.enter()) + "'",
                                 System.getProperty("keelfs.root"),
                                 cluster.directory()))
                 .orThrow();

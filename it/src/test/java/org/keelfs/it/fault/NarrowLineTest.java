@@ -6,8 +6,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicLong;
-import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -16,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.FarNetwork;
+import org.keelfs.it.cluster.LineShape;
 import org.keelfs.it.cluster.Tags;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -37,14 +36,13 @@ final class NarrowLineTest {
                 var cluster =
                         Cluster.builder()
                                 .nodes(3)
-                                .setting("host", network.address(1))
-                                .setting("metadata-host", network.address(1))
+                                .reachableFrom(network)
                                 .start(directory.resolve("run"))) {
             Path far = cluster.startFar("mount2", network, "operation_timeout_ms=8000");
             String files =
                     "head -c %d /dev/urandom | tee a >../source; sync a".formatted(FILE_BYTES);
             cluster.shell(files, SHELL).orThrow();
-            network.narrow(2);
+            network.shape(LineShape.rate(2));
 
             long before = network.bytesOnLine();
             cluster.shell("cmp ../source %s/a".formatted(far), SHELL).orThrow();
@@ -54,21 +52,9 @@ final class NarrowLineTest {
             cluster.shell("dd if=../source of=%s/b bs=1M conv=fsync".formatted(far), SHELL)
                     .orThrow();
             cluster.shell("cmp ../source b", SHELL).orThrow();
-            awaitQuiet(network);
+            network.awaitQuiet(Duration.ofSeconds(2));
             assertAtMostATenthMore(3 * FILE_BYTES, network.bytesOnLine() - before);
         }
-    }
-
-    /** The third replica may be behind the majority. */
-    private static void awaitQuiet(FarNetwork network) {
-        var last = new AtomicLong(network.bytesOnLine());
-        Awaitility.await()
-                .atMost(SHELL)
-                .pollInterval(Duration.ofSeconds(2))
-                .until(
-                        () ->
-                                network.bytesOnLine() - last.getAndSet(network.bytesOnLine())
-                                        < 20_000);
     }
 
     private static void assertAtMostATenthMore(long needed, long carried) {
