@@ -14,7 +14,7 @@ public final class MessageLimits {
      * Layouts of one LAYOUT. Each takes up to 4.5 kB of the answer: seven replicas, each with its
      * name, its host and a capability.
      */
-    public static final int LAYOUTS_MAX = 896;
+    public static final int LAYOUTS_MAX = 880;
 
     /** Chunk indexes that one LAYOUT may find, for all its wants together; 10 bytes each. */
     public static final int FOUND_CHUNKS_MAX = 1_024;

@@ -1,6 +1,7 @@
 package org.keelfs.client.mount;
 
 import java.io.IOException;
+import org.keelfs.client.quorum.ClientLocation;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.rpc.RpcConfig;
@@ -21,9 +22,10 @@ final class ClientNetwork {
         return new RpcTransport(identity, RpcConfig.DEFAULT);
     }
 
-    static NodeConnections nodes(RpcTransport transport, QuorumConfig quorum) {
+    static NodeConnections nodes(RpcTransport transport, QuorumConfig quorum, MountConfig config) {
         return new NodeConnections(
                 (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
-                quorum);
+                quorum,
+                new ClientLocation(Host.name(), config.rack()));
     }
 }

@@ -176,7 +176,7 @@ public final class ClientStack implements AutoCloseable {
                 new NamespaceWriter(
                         session, leases, cache, Clock.SYSTEM, !config.syncNamespace(), timeoutMs);
         var quorum = QuorumConfig.of(session.volume().getChunkBytes(), timeoutMs);
-        this.nodes = ClientNetwork.nodes(transport, quorum);
+        this.nodes = ClientNetwork.nodes(transport, quorum, config);
         closers.push(nodes.missed()::awaitSettled);
         var io =
                 new ChunkIo(

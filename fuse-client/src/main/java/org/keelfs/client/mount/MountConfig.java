@@ -38,6 +38,11 @@ public record MountConfig(
                         value = "0M",
                         max = 1_048_576)
                 int readAheadKb,
+        @Setting(
+                        doc =
+                                "Rack of this host, whose nodes are read first; empty: that of a node on this host",
+                        value = "")
+                String rack,
         @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
         @Setting(doc = "Let other users in (allow_other)", value = "true") boolean allowOther,
         @Setting(doc = "POSIX access control lists", value = "true") boolean acl,

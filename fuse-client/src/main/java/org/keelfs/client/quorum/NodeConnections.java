@@ -30,6 +30,7 @@ public final class NodeConnections implements AutoCloseable {
     private final Set<NodeId> degraded = new java.util.concurrent.ConcurrentSkipListSet<>();
     private final NodeDialer dialer;
     private final QuorumConfig config;
+    private final NodeDistances distances;
     private final MissedWrites missed = new MissedWrites();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
@@ -39,7 +40,13 @@ public final class NodeConnections implements AutoCloseable {
         }
     }
 
+    /** For a client that knows neither its host's name nor its rack. */
     public NodeConnections(NodeDialer dialer, QuorumConfig config) {
+        this(dialer, config, ClientLocation.UNKNOWN);
+    }
+
+    public NodeConnections(NodeDialer dialer, QuorumConfig config, ClientLocation location) {
+        this.distances = new NodeDistances(location);
         this.dialer = dialer;
         this.config = config;
     }
@@ -48,6 +55,7 @@ public final class NodeConnections implements AutoCloseable {
     void learn(Replica replica) {
         var node = new NodeId(replica.getNode());
         learnAddress(node, replica);
+        distances.learn(node, replica);
         if (!replica.getAlive()) {
             link(node).onTrouble();
         }
@@ -110,6 +118,11 @@ public final class NodeConnections implements AutoCloseable {
                         || (!dialed.link.isSilent()
                                 && links.values().stream()
                                         .anyMatch(other -> other.link.isTransferring())));
+    }
+
+    /** Whether the node has this host's name or one of its addresses. False for an unknown node. */
+    boolean isOnThisHost(NodeId node) {
+        return distances.isOnThisHost(node);
     }
 
     /** Whether the last call to the node got no answer. */

@@ -24,6 +24,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.rpc.RpcPeer;
+import org.keelfs.wire.NameHash;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
@@ -454,6 +455,8 @@ public final class NodeTable {
         Node node = nodes.get(id);
         if (node != null) {
             replica.setName(node.row.name()).setHost(node.row.host()).setPort(node.row.port());
+            replica.setRackHash(NameHash.of(node.row.rack()))
+                    .setHostnameHash(NameHash.of(node.row.hostname()));
         }
         return replica.build();
     }

@@ -1,0 +1,46 @@
+package org.keelfs.client.quorum;
+
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import org.keelfs.wire.NameHash;
+import org.keelfs.wire.proto.MetadataProto.Replica;
+
+/**
+ * Where a client runs.
+ *
+ * @param hostname empty: not known
+ * @param rack empty: that of the storage nodes on its host
+ */
+public record ClientLocation(String hostname, String rack) {
+    /** Only addresses tell which nodes are near. */
+    public static final ClientLocation UNKNOWN = new ClientLocation("", "");
+
+    /**
+     * Whether the node has this host's name, or one of its addresses. `cluster join` names a node's
+     * host by its address. Asks no name server.
+     */
+    boolean hosts(Replica node) {
+        String address = node.getHost();
+        boolean named =
+                !hostname.isEmpty()
+                        && (node.getHostnameHash() == NameHash.of(hostname)
+                                || (address + ".").startsWith(hostname + "."));
+        try {
+            return named
+                    || isLoopback(address)
+                    || NetworkInterface.getByInetAddress(InetAddress.ofLiteral(address)) != null;
+        } catch (IllegalArgumentException | SocketException _) {
+            return false;
+        }
+    }
+
+    static boolean isLoopback(String address) {
+        try {
+            return address.equals("localhost")
+                    || InetAddress.ofLiteral(address).isLoopbackAddress();
+        } catch (IllegalArgumentException _) {
+            return false;
+        }
+    }
+}
