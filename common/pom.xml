@@ -15,10 +15,9 @@
     <dependency>
       <groupId>io.netty</groupId>
       <artifactId>netty-all</artifactId>
-      <!-- Keelfs uses TCP with epoll or NIO, and TLS. DistributionTest lists the jars that remain. -->
+      <!-- Keelfs uses TCP with epoll or NIO, TLS and QUIC. DistributionTest lists the jars that remain. -->
       <exclusions>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec</artifactId></exclusion>
-        <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-classes-quic</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-compression</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-dns</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-haproxy</artifactId></exclusion>
@@ -28,7 +27,6 @@
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-marshalling</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-memcache</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-mqtt</artifactId></exclusion>
-        <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-native-quic</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-protobuf</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-redis</artifactId></exclusion>
         <exclusion><groupId>io.netty</groupId><artifactId>netty-codec-smtp</artifactId></exclusion>

@@ -1,6 +1,7 @@
 package org.keelfs.rpc;
 
 import io.netty.channel.Channel;
+import io.netty.handler.codec.quic.QuicChannel;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.Set;
@@ -9,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.base.Strangers;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.Role;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -30,9 +32,13 @@ final class Acceptor {
         this.strangers = new Strangers<>(transport.budgets().strangersMax());
     }
 
+    /**
+     * @param channel a TCP connection or a QUIC connection
+     */
     Handshake handshakeOf(Channel channel) {
+        String host = hostOf(channel);
         connections.add(channel);
-        Channel displaced = strangers.add(channel, hostOf(channel));
+        Channel displaced = strangers.add(channel, host);
         if (displaced != null) {
             var _ = displaced.close();
         }
@@ -49,7 +55,7 @@ final class Acceptor {
         return new Handshake(
                 transport.config().connectTimeoutMs(),
                 identity -> admit(channel, identity),
-                (_, identity) -> new Link(transport, channel, identity, authority, handler),
+                (stream, identity) -> new Link(transport, stream, identity, authority, handler),
                 new Handshake.Outcome() {
                     @Override
                     public void onUp(Link link) {
@@ -58,7 +64,6 @@ final class Acceptor {
 
                     @Override
                     public void onFailure(RpcStatus status, String reason) {
-                        String host = hostOf(channel);
                         if (reason.equals(ChannelFailures.CLOSED)) {
                             // `up` and the health checks of other programs only look whether the
                             // port is open.
@@ -76,9 +81,10 @@ final class Acceptor {
 
     /** The address without the port, which differs with each connection. */
     private static String hostOf(Channel channel) {
-        return channel.remoteAddress() instanceof InetSocketAddress address
+        var peer = Handshake.addressOf(channel);
+        return peer instanceof InetSocketAddress address
                 ? address.getHostString()
-                : String.valueOf(channel.remoteAddress());
+                : String.valueOf(peer);
     }
 
     /** Returns why the peer is refused, or null. The connection counts for the peer from now on. */
@@ -87,7 +93,9 @@ final class Acceptor {
         if (refusal != null) {
             return refusal;
         }
-        FairBudget budget = transport.budgets().connections();
+        PeerBudgets budgets = transport.budgets();
+        FairBudget budget =
+                channel instanceof QuicChannel ? budgets.quicConnections() : budgets.connections();
         String subject = identity.subject();
         if (!budget.take(subject, 1)) {
             return identity.commonName() + " has too many connections to this server";
@@ -95,6 +103,11 @@ final class Acceptor {
         strangers.remove(channel);
         var _ = channel.closeFuture().addListener(_ -> budget.giveBack(subject, 1));
         return null;
+    }
+
+    /** Only clients use QUIC. */
+    boolean takesClients() {
+        return authority.allowsAny(Role.CLIENT);
     }
 
     private @Nullable String refusal(PeerIdentity identity) {

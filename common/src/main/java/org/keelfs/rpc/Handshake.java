@@ -4,14 +4,19 @@ import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicStreamChannel;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import java.net.SocketAddress;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
+import java.util.Objects;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
 import java.util.function.Function;
+import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.security.tls.PeerIdentity;
@@ -33,6 +38,8 @@ final class Handshake extends ChannelInboundHandlerAdapter {
      */
     static final int VERSION = 10;
 
+    static final String LATE = "no handshake in time";
+
     /** Result of the handshake. One of the two methods is called, once. */
     interface Outcome {
         void onUp(Link link);
@@ -47,6 +54,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     private final Outcome outcome;
     private @Nullable PeerIdentity identity;
     private @Nullable ScheduledFuture<?> timeout;
+    private @Nullable Channel channel;
     private boolean finished;
     private boolean up;
 
@@ -65,14 +73,47 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         this.outcome = outcome;
     }
 
-    @Override
-    public void handlerAdded(ChannelHandlerContext ctx) {
+    /** The address of the peer of a TCP connection, a QUIC connection or its stream. */
+    static @Nullable SocketAddress addressOf(Channel channel) {
+        return switch (channel) {
+            case QuicStreamChannel stream -> addressOf(stream.parent());
+            case QuicChannel quic -> quic.remoteSocketAddress();
+            default -> channel.remoteAddress();
+        };
+    }
+
+    /**
+     * Starts the deadline. QUIC calls this before it has a stream.
+     *
+     * @param connection is closed at a failure
+     * @param late the reason of a failure by the deadline
+     */
+    void begin(Channel connection, String late) {
+        channel = connection;
         timeout =
-                ctx.executor()
+                connection
+                        .eventLoop()
                         .schedule(
-                                () -> fail(ctx, RpcStatus.UNREACHABLE, "no handshake in time"),
+                                () -> fail(RpcStatus.UNREACHABLE, late),
                                 timeoutMs,
                                 TimeUnit.MILLISECONDS);
+    }
+
+    @Override
+    public void handlerAdded(ChannelHandlerContext ctx) {
+        if (channel == null) {
+            begin(ctx.channel(), LATE);
+        }
+        channel = ctx.channel();
+    }
+
+    /** A QUIC stream opens after the TLS handshake. */
+    @Override
+    public void channelActive(ChannelHandlerContext ctx) {
+        if (ctx.channel() instanceof QuicStreamChannel stream) {
+            onTlsHandshake(ctx, Objects.requireNonNull(stream.parent().sslEngine()));
+        }
+        ctx.fireChannelActive();
     }
 
     /** Called for refused connections too, which never become active. Their timer ends here. */
@@ -87,19 +128,20 @@ final class Handshake extends ChannelInboundHandlerAdapter {
     public void userEventTriggered(ChannelHandlerContext ctx, Object event) {
         if (event instanceof SslHandshakeCompletionEvent handshake) {
             if (handshake.isSuccess()) {
-                onTlsHandshake(ctx);
+                onTlsHandshake(ctx, ctx.pipeline().get(SslHandler.class).engine());
             } else {
-                onBroken(ctx, handshake.cause());
+                onBroken(handshake.cause());
             }
         }
         ctx.fireUserEventTriggered(event);
     }
 
-    private void onTlsHandshake(ChannelHandlerContext ctx) {
+    private void onTlsHandshake(ChannelHandlerContext ctx, SSLEngine engine) {
         String reason;
         try {
-            var session = ctx.pipeline().get(SslHandler.class).engine().getSession();
-            var certificate = (X509Certificate) session.getPeerCertificates()[0];
+            var certificate = (X509Certificate) engine.getSession().getPeerCertificates()[0];
+            certificate.checkValidity(); // TLS does not check the certificate of a resumed session.
+
             identity = PeerIdentity.of(certificate);
             reason = refusal.apply(identity);
         } catch (SSLPeerUnverifiedException | CertificateException e) {
@@ -114,7 +156,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         hello.setStatus(RpcStatus.REFUSED.ordinal()).setError(reason);
         EncodedFrame.of(ctx.alloc(), hello.build()).writeTo(ctx.channel());
         ctx.flush();
-        fail(ctx, RpcStatus.REFUSED, reason);
+        fail(RpcStatus.REFUSED, reason);
     }
 
     @Override
@@ -142,10 +184,9 @@ final class Handshake extends ChannelInboundHandlerAdapter {
             throw new GarbledFrameException("no handshake");
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
-            fail(ctx, RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
+            fail(RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
         } else if (hello.getVersion() != VERSION) {
             fail(
-                    ctx,
                     RpcStatus.REFUSED,
                     "it speaks version " + hello.getVersion() + ", this side " + VERSION);
         } else {
@@ -167,7 +208,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
 
     @Override
     public void channelInactive(ChannelHandlerContext ctx) {
-        fail(ctx, RpcStatus.UNREACHABLE, "connection closed before the handshake");
+        fail(RpcStatus.UNREACHABLE, "connection closed before the handshake");
         ctx.fireChannelInactive();
     }
 
@@ -176,22 +217,24 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         if (up) {
             ctx.fireExceptionCaught(cause);
         } else {
-            onBroken(ctx, cause);
+            onBroken(cause);
         }
     }
 
-    private void onBroken(ChannelHandlerContext ctx, Throwable cause) {
+    /** {@link #fail} for an exception. */
+    void onBroken(Throwable cause) {
         var status =
                 ChannelFailures.isAboutCertificates(cause)
                         ? RpcStatus.REFUSED
                         : RpcStatus.UNREACHABLE;
-        fail(ctx, status, ChannelFailures.describe(cause));
+        fail(status, ChannelFailures.describe(cause));
     }
 
-    private void fail(ChannelHandlerContext ctx, RpcStatus status, String reason) {
+    /** Ends the handshake and its connection. Does nothing after the handshake. */
+    void fail(RpcStatus status, String reason) {
         if (!finished) {
             finish();
-            var _ = ctx.close();
+            var _ = Objects.requireNonNull(channel).close();
             outcome.onFailure(status, reason);
         }
     }

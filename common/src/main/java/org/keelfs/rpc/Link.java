@@ -101,7 +101,7 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         this.statistics = transport.statistics();
         this.identity = identity;
         this.subject = ByteString.fromHex(identity.subject());
-        this.address = String.valueOf(channel.remoteAddress()).replaceFirst("^.*/", "");
+        this.address = String.valueOf(Handshake.addressOf(channel)).replaceFirst("^.*/", "");
         this.outgoing = new CallFactory(transport, channel.eventLoop(), toString());
         this.authority = authority;
         this.handler = handler;

@@ -8,7 +8,8 @@ import org.keelfs.base.OpenFiles;
  * What the peers of a transport share. A peer is the subject of a certificate: further connections
  * and renewed certificates give it no further share. Thread-safe.
  *
- * @param connections accepted ones whose certificate is good
+ * @param connections accepted TCP connections whose certificate is good
+ * @param quicConnections the same for QUIC
  * @param strangersMax connections of one port that have not greeted yet
  * @param unfinishedFrames direct memory of frames that are being received
  * @param requests heap of decoded requests, until they are answered
@@ -16,6 +17,7 @@ import org.keelfs.base.OpenFiles;
  */
 record PeerBudgets(
         FairBudget connections,
+        FairBudget quicConnections,
         int strangersMax,
         FairBudget unfinishedFrames,
         FairBudget requests,
@@ -26,6 +28,12 @@ record PeerBudgets(
     /** Each has a TLS handshake of some 50 kB outside of the heap. */
     private static final int STRANGERS_MAX = 512;
 
+    /**
+     * Behind a lost packet, each may hold its flow control window outside of the heap: 16 MiB at
+     * most.
+     */
+    private static final int QUIC_CONNECTIONS_MAX = 256;
+
     /** One peer gets half, and that must be enough for the longest message. */
     private static final long REQUESTS_BYTES_MIN = 33 << 20;
 
@@ -35,6 +43,7 @@ record PeerBudgets(
         long direct = PlatformDependent.estimateMaxDirectMemory();
         return new PeerBudgets(
                 new FairBudget(Math.min(OpenFiles.MAX / 2, heap / CONNECTION_BYTES)),
+                new FairBudget(QUIC_CONNECTIONS_MAX),
                 Math.min(OpenFiles.MAX / 8, STRANGERS_MAX),
                 new FairBudget(direct / 2),
                 new FairBudget(Math.max(heap / 4, REQUESTS_BYTES_MIN)),

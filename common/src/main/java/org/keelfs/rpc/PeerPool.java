@@ -1,10 +1,13 @@
 package org.keelfs.rpc;
 
 import com.google.protobuf.MessageLite;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
@@ -80,6 +83,17 @@ final class PeerPool implements RpcClient {
             }
         }
         return false;
+    }
+
+    @Override
+    public @Nullable String quicFailure() {
+        return isConnected()
+                ? null
+                : Arrays.stream(slots)
+                        .map(PeerSlot::quicFailure)
+                        .filter(Objects::nonNull)
+                        .findFirst()
+                        .orElse(null);
     }
 
     @Override

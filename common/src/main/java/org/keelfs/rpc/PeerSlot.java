@@ -43,7 +43,7 @@ final class PeerSlot {
     private final ArrayDeque<RpcCall> waiting = new ArrayDeque<>();
     private volatile @Nullable Link link;
     private @Nullable Attempt attempt;
-    private @Nullable Failure lastFailure;
+    private volatile @Nullable Failure lastFailure;
     private @Nullable Channel channel;
     private boolean closed;
 
@@ -97,6 +97,12 @@ final class PeerSlot {
     /** The present connection, or null. */
     @Nullable Link link() {
         return link;
+    }
+
+    /** {@link RpcClient#quicFailure}. */
+    @Nullable String quicFailure() {
+        Failure last = lastFailure;
+        return last == null || config.kind() != TransportKind.QUIC ? null : last.reason;
     }
 
     boolean isConnected() {
@@ -157,6 +163,7 @@ final class PeerSlot {
 
     private void await(RpcCall call) {
         if (!call.isSettled()) {
+            call.onConnecting(quicFailure());
             call.watch();
             waiting.add(call);
         }
@@ -201,7 +208,7 @@ final class PeerSlot {
                 new Handshake(
                         config.connectTimeoutMs(),
                         this::refusal,
-                        this::linkOf,
+                        (stream, identity) -> linkOf(begun, stream, identity),
                         new Handshake.Outcome() {
                             @Override
                             public void onUp(Link up) {
@@ -213,7 +220,7 @@ final class PeerSlot {
                                 PeerSlot.this.onFailure(begun, status, reason);
                             }
                         });
-        var connect = transport.bootstrap(loop, handshake).connect(address);
+        var connect = transport.dial(loop, address, handshake);
         begun.channel = connect.channel();
         var _ =
                 connect.addListener(
@@ -232,7 +239,9 @@ final class PeerSlot {
         return other == null ? transport.revocations().refusal(identity) : other;
     }
 
-    private Link linkOf(Channel channel, PeerIdentity identity) {
+    private Link linkOf(Attempt begun, Channel channel, PeerIdentity identity) {
+        begun.channel = channel; // With QUIC, the stream takes the place of the socket.
+
         // The handler decides which calls it takes from a peer of the expected role.
         return new Link(transport, channel, identity, (_, _) -> true, incoming);
     }

@@ -33,6 +33,7 @@ final class RpcCall {
     private @Nullable EncodedFrame frame;
     private @Nullable Link link;
     private @Nullable Future<?> timeout;
+    private @Nullable String connectFailure;
     private boolean settled;
 
     /** When the call began, or the peer last said that it works on it. */
@@ -83,6 +84,14 @@ final class RpcCall {
         this.link = link;
     }
 
+    /**
+     * The call waits for a connection. A deadline before that reports this failure of the attempt
+     * before.
+     */
+    void onConnecting(@Nullable String failure) {
+        connectFailure = failure;
+    }
+
     /** Returns the frame, which is written now. */
     @Nullable EncodedFrame takeFrame() {
         var taken = frame;
@@ -131,7 +140,9 @@ final class RpcCall {
         if (leftNs() > 0) {
             watch();
         } else {
-            fail(RpcStatus.DEADLINE, "no answer in time");
+            fail(
+                    RpcStatus.DEADLINE,
+                    link == null && connectFailure != null ? connectFailure : "no answer in time");
         }
     }
 

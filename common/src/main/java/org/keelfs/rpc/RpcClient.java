@@ -1,5 +1,6 @@
 package org.keelfs.rpc;
 
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.TransferProgress;
 
 /**
@@ -14,6 +15,14 @@ public interface RpcClient extends RpcCaller, AutoCloseable {
 
     /** Whether at least one connection is up now. */
     boolean isConnected();
+
+    /**
+     * Why the last attempt to connect by QUIC has failed, or null. A firewall often blocks only
+     * UDP, and the cluster looks healthy then.
+     */
+    default @Nullable String quicFailure() {
+        return null;
+    }
 
     /** Of the connections to this peer. */
     default TransferProgress progress() {

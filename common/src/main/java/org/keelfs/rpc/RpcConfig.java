@@ -4,7 +4,7 @@ package org.keelfs.rpc;
  * Limits and times of a transport.
  *
  * @param eventLoops threads that move bytes, and encrypt them for TLS
- * @param connectTimeoutMs for TCP, TLS and the handshake together
+ * @param connectTimeoutMs for TCP or QUIC, TLS and the handshake together
  * @param pingMs a side that sent nothing for this long sends a PING; a peer that was silent for
  *     three times this long is cut off
  * @param requestBytesMax unanswered bytes of sent calls per connection; above it a call ends BUSY
@@ -19,6 +19,7 @@ package org.keelfs.rpc;
  * @param backoffFirstMs pause after the first failed attempt to connect; doubled after each further
  *     one
  * @param backoffMaxMs longest pause
+ * @param kind of the connections that the transport makes
  */
 public record RpcConfig(
         int eventLoops,
@@ -30,7 +31,8 @@ public record RpcConfig(
         long replyBytesMax,
         int incomingCallsMax,
         int backoffFirstMs,
-        int backoffMaxMs) {
+        int backoffMaxMs,
+        TransportKind kind) {
     private static final long MIB = 1 << 20;
 
     /**
@@ -43,8 +45,17 @@ public record RpcConfig(
     /** Good for a cluster of hosts. */
     public static final RpcConfig DEFAULT =
             new RpcConfig(
-                    LOOPS, 5_000, 3_000, 32 * MIB, 64 * MIB, 128 * MIB, 64 * MIB, 16_384, 50,
-                    2_000);
+                    LOOPS,
+                    5_000,
+                    3_000,
+                    32 * MIB,
+                    64 * MIB,
+                    128 * MIB,
+                    64 * MIB,
+                    16_384,
+                    50,
+                    2_000,
+                    TransportKind.TCP);
 
     /** A copy with another number of event loops; 0 keeps the number. */
     public RpcConfig withEventLoops(int count) {
@@ -69,7 +80,24 @@ public record RpcConfig(
                 replyBytesMax,
                 incomingCallsMax,
                 backoffFirstMs,
-                ms);
+                ms,
+                kind);
+    }
+
+    /** A copy that connects by another protocol. */
+    public RpcConfig withKind(TransportKind other) {
+        return new RpcConfig(
+                eventLoops,
+                connectTimeoutMs,
+                pingMs,
+                requestBytesMax,
+                incomingBytesMax,
+                incomingTotalBytesMax,
+                replyBytesMax,
+                incomingCallsMax,
+                backoffFirstMs,
+                backoffMaxMs,
+                other);
     }
 
     /** A copy with another time for connecting. */
@@ -100,6 +128,7 @@ public record RpcConfig(
                 reply,
                 incomingCallsMax,
                 backoffFirstMs,
-                backoffMaxMs);
+                backoffMaxMs,
+                kind);
     }
 }

@@ -6,6 +6,8 @@ import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.PooledByteBufAllocator;
 import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoop;
@@ -21,6 +23,7 @@ import io.netty.channel.epoll.EpollSocketChannel;
 import io.netty.channel.nio.NioIoHandler;
 import io.netty.channel.socket.nio.NioServerSocketChannel;
 import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.codec.quic.Quic;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
@@ -34,6 +37,7 @@ import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.security.tls.PeerIdentity;
+import org.keelfs.security.tls.QuicContexts;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsContexts;
 import org.keelfs.security.tls.TlsIdentity;
@@ -102,6 +106,7 @@ public final class RpcTransport implements AutoCloseable {
 
     private final ProgressMark progress = new ProgressMark();
     private volatile TlsContexts tls;
+    private volatile QuicContexts quicTls;
     private volatile long certificateUntilMs;
     private final ByteBufAllocator allocator;
     private final BufferPool receivePool = new BufferPool("received frames", RECEIVE_POOL_BYTES);
@@ -117,6 +122,7 @@ public final class RpcTransport implements AutoCloseable {
     private final Revocations revocations = new Revocations();
     private final ThrottledLog peerLog = new ThrottledLog(LOG::warn);
     private final EventLoopGroup group;
+    private final Set<Channel> quicSockets = ConcurrentHashMap.newKeySet();
     private final Set<AutoCloseable> open = ConcurrentHashMap.newKeySet();
 
     /**
@@ -135,7 +141,12 @@ public final class RpcTransport implements AutoCloseable {
         this.serves = role == Role.NODE || role == Role.METADATA;
         this.budgets = budgets;
         this.config = config;
+        if (config.kind() == TransportKind.QUIC && !(Epoll.isAvailable() && Quic.isAvailable())) {
+            throw new RpcException(
+                    RpcStatus.FAILED, "QUIC does not load on this host; use the transport tcp");
+        }
         this.tls = TlsContexts.of(identity);
+        this.quicTls = new QuicContexts(identity);
         this.certificateUntilMs = identity.certificate().getNotAfter().getTime();
         this.allocator = POOLS.computeIfAbsent(config.eventLoops(), RpcTransport::newPool);
         IoHandlerFactory io =
@@ -216,6 +227,7 @@ public final class RpcTransport implements AutoCloseable {
             throw new IOException("another user has logged in");
         }
         tls = TlsContexts.of(identity);
+        quicTls = new QuicContexts(identity);
         certificateUntilMs = identity.certificate().getNotAfter().getTime();
     }
 
@@ -318,7 +330,27 @@ public final class RpcTransport implements AutoCloseable {
         return group.next();
     }
 
-    Bootstrap bootstrap(EventLoop eventLoop, Handshake handshake) {
+    QuicContexts quicTls() {
+        return quicTls;
+    }
+
+    /**
+     * {@link #close} lets this socket tell its server of the end. The kernel does that only for
+     * TCP.
+     */
+    void awaitAtEnd(Channel socket) {
+        quicSockets.add(socket);
+        var _ = socket.closeFuture().addListener(_ -> quicSockets.remove(socket));
+    }
+
+    /** Begins to connect. Closing the future's channel ends the attempt. */
+    ChannelFuture dial(EventLoop eventLoop, InetSocketAddress address, Handshake handshake) {
+        return config.kind() == TransportKind.QUIC
+                ? QuicDialer.dial(this, eventLoop, address, handshake)
+                : bootstrap(eventLoop, handshake).connect(address);
+    }
+
+    private Bootstrap bootstrap(EventLoop eventLoop, Handshake handshake) {
         return new Bootstrap()
                 .group(eventLoop)
                 .channel(Epoll.isAvailable() ? EpollSocketChannel.class : NioSocketChannel.class)
@@ -332,7 +364,7 @@ public final class RpcTransport implements AutoCloseable {
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel channel) {
-                                prepare(channel, tls.client().newHandler(allocator), handshake);
+                                prepareTcp(channel, tls.client().newHandler(allocator), handshake);
                             }
                         });
     }
@@ -354,7 +386,7 @@ public final class RpcTransport implements AutoCloseable {
                         new ChannelInitializer<Channel>() {
                             @Override
                             protected void initChannel(Channel channel) {
-                                prepare(
+                                prepareTcp(
                                         channel,
                                         tls.server().newHandler(allocator),
                                         handshakeOf.apply(channel));
@@ -362,7 +394,7 @@ public final class RpcTransport implements AutoCloseable {
                         });
     }
 
-    private void prepare(Channel channel, SslHandler ssl, Handshake handshake) {
+    private void prepareTcp(Channel channel, SslHandler ssl, Handshake handshake) {
         ssl.setHandshakeTimeoutMillis(0); // The handshake has a deadline, which covers TLS too.
         ssl.setCloseNotifyFlushTimeoutMillis(config.connectTimeoutMs());
         ssl.setWrapDataSize(WRAP_BYTES);
@@ -372,9 +404,18 @@ public final class RpcTransport implements AutoCloseable {
                         AdaptiveRecvByteBufAllocator.DEFAULT_INITIAL,
                         READ_BYTES_MAX);
         channel.config().setRecvByteBufAllocator(reads.maxMessagesPerRead(READS_MAX));
+        prepare(channel, ssl, handshake);
+    }
+
+    /**
+     * Adds the handlers for frames.
+     *
+     * @param lower TLS for a TCP connection, a {@link GatheringWriter} for a QUIC stream
+     */
+    void prepare(Channel channel, ChannelHandler lower, Handshake handshake) {
         var decoder = new FrameDecoder(receivePool, budgets.unfinishedFrames());
         channel.pipeline()
-                .addLast(decoder.activityHandler(), ssl, new PacedWriter(), decoder, handshake);
+                .addLast(decoder.activityHandler(), lower, new PacedWriter(), decoder, handshake);
     }
 
     /**
@@ -389,6 +430,7 @@ public final class RpcTransport implements AutoCloseable {
                 LOG.warn("closing {} failed", each, e);
             }
         }
+        quicSockets.forEach(socket -> socket.closeFuture().awaitUninterruptibly(CLOSE_TIMEOUT_MS));
         group.shutdownGracefully(0, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
                 .awaitUninterruptibly(2 * CLOSE_TIMEOUT_MS);
         receivePool.close();

@@ -239,6 +239,7 @@ class BadPeerTest {
         var budgets =
                 new PeerBudgets(
                         new FairBudget(8),
+                        new FairBudget(8),
                         8,
                         usual.unfinishedFrames(),
                         new FairBudget(4 * MIB),

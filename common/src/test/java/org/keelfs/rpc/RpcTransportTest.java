@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
@@ -31,6 +32,9 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -39,17 +43,21 @@ import org.keelfs.wire.proto.MetadataProto.Xattr;
 
 /** Real TLS on loopback. */
 @Timeout(60)
+@ParameterizedClass
+@EnumSource(TransportKind.class)
 class RpcTransportTest {
     private static final long TIMEOUT_MS = 10_000;
     private static final RpcAuthority ALL = (_, _) -> true;
 
     @TempDir static Path directory;
-    @TempDir static Path otherDirectory;
+    @TempDir Path otherDirectory;
 
     private static CertificateAuthority authority;
     private static TlsIdentity metadata;
     private static TlsIdentity node;
     private static TlsIdentity client;
+
+    @Parameter TransportKind kind;
 
     private final List<AutoCloseable> opened = new ArrayList<>();
 
@@ -234,7 +242,7 @@ class RpcTransportTest {
     @Test
     void anotherNodeAtTheAddressOfANodeIsRefused() throws Exception {
         var server = serve(node, RpcAuthority.STORAGE_NODE, request -> request.reply(body("")));
-        var transport = new RpcTransport(client, RpcConfig.DEFAULT);
+        var transport = new RpcTransport(client, RpcConfig.DEFAULT.withKind(kind));
         opened.add(transport);
         int port = server.address().getPort();
         transport
@@ -434,18 +442,19 @@ class RpcTransportTest {
         assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
         // The next attempt may be made again, and the time of the first is not over yet.
         Awaitility.await().pollDelay(250, TimeUnit.MILLISECONDS).until(() -> true);
-        try (var silent = new ServerSocket(address.getPort(), 5, address.getAddress())) {
+        try (var _ = new ServerSocket(address.getPort(), 5, address.getAddress());
+                var _ = new DatagramSocket(address)) {
             long before = System.nanoTime();
             assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
             long tookMs = (System.nanoTime() - before) / 1_000_000;
             assertTrue(tookMs >= 390, "ended by another attempt after " + tookMs + " ms");
-            silent.accept().close();
         }
     }
 
     @Test
     void aPeerThatDiesDuringTlsIsUnreachableNotRefused() throws Exception {
-        var near = transport(client);
+        var near = new RpcTransport(client, RpcConfig.DEFAULT);
+        opened.add(near);
         try (var dying = new ServerSocket(0, 5, InetAddress.getLoopbackAddress())) {
             var peer = near.connect("127.0.0.1", dying.getLocalPort(), Role.METADATA, 1);
             var call = peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS);
@@ -460,7 +469,7 @@ class RpcTransportTest {
     void closingTheTransportEndsItsCallsAndItsThreads() throws Exception {
         var requests = new LinkedBlockingQueue<RpcRequest>();
         var server = serve(requests::add);
-        var transport = new RpcTransport(client, RpcConfig.DEFAULT);
+        var transport = new RpcTransport(client, RpcConfig.DEFAULT.withKind(kind));
         var threads = new ConcurrentLinkedQueue<Thread>();
         var peer = transport.connect("127.0.0.1", server.address().getPort(), Role.METADATA, 2);
         var calls = new ArrayList<CompletableFuture<RpcReply>>();
@@ -527,7 +536,7 @@ class RpcTransportTest {
     }
 
     private RpcTransport transport(TlsIdentity identity, RpcConfig config) throws IOException {
-        var transport = new RpcTransport(identity, config);
+        var transport = new RpcTransport(identity, config.withKind(kind));
         opened.add(transport);
         return transport;
     }

@@ -27,7 +27,7 @@ public record TlsContexts(SslContext client, SslContext server) {
      * Netty keeps the private key in a key store in memory. The default type encrypts the key
      * there, under an empty password, and that takes a tenth of a second of CPU time at each start.
      */
-    private static final String KEY_STORE = "JKS";
+    static final String KEY_STORE = "JKS";
 
     /**
      * Makes both contexts.

@@ -71,6 +71,12 @@ public final class VolumeSession implements AutoCloseable {
                 description = "Name of the volume; default: the one of the configuration.")
         @Nullable String volume;
 
+        @Option(
+                names = "--transport",
+                paramLabel = "PROTOCOL",
+                description = "tcp or quic; default: the one of the configuration, else tcp.")
+        @Nullable String transport;
+
         /** The files of this host. */
         public InstallPaths paths() {
             return InstallPaths.of(dir);
@@ -91,6 +97,7 @@ public final class VolumeSession implements AutoCloseable {
             var other = new Options();
             other.config = paths().client();
             other.volume = name;
+            other.transport = transport;
             return other;
         }
 
@@ -137,6 +144,7 @@ public final class VolumeSession implements AutoCloseable {
             var other = new Options();
             other.dir = dir;
             other.config = config;
+            other.transport = transport;
             other.volume = volume;
             if (path.mount() instanceof MountTable.VolumeMount mount) {
                 if (volume != null && !volume.equals(mount.volume())) {
@@ -179,6 +187,9 @@ public final class VolumeSession implements AutoCloseable {
                             : new ClientSettings(
                                     config == null ? InstallPaths.of(dir).client() : config);
             overrides.forEach(settings::set);
+            if (transport != null) {
+                settings.set("transport", transport);
+            }
             if (volume != null) {
                 settings.set("volume", volume);
             }

@@ -18,8 +18,8 @@ final class ClientNetwork {
     /**
      * @throws IOException when the certificate cannot be used
      */
-    static RpcTransport transport(TlsIdentity identity) throws IOException {
-        return new RpcTransport(identity, RpcConfig.DEFAULT);
+    static RpcTransport transport(TlsIdentity identity, MountConfig config) throws IOException {
+        return new RpcTransport(identity, RpcConfig.DEFAULT.withKind(config.transportKind()));
     }
 
     static NodeConnections nodes(RpcTransport transport, QuorumConfig quorum, MountConfig config) {

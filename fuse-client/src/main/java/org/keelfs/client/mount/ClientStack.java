@@ -151,7 +151,7 @@ public final class ClientStack implements AutoCloseable {
         closers.push(blocking::shutdownNow);
         ExecutorService notifier = Executors.newSingleThreadExecutor(daemon("keelfs-invalidate"));
         closers.push(notifier::shutdownNow);
-        this.transport = ClientNetwork.transport(tls());
+        this.transport = ClientNetwork.transport(tls(), config);
         closers.push(transport::close);
         closers.push(timer::shutdownNow);
         var incoming =

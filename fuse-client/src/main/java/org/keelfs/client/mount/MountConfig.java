@@ -2,11 +2,13 @@ package org.keelfs.client.mount;
 
 import java.nio.file.Path;
 import java.util.EnumSet;
+import java.util.Objects;
 import java.util.Set;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.data.DataConfig;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
+import org.keelfs.rpc.TransportKind;
 
 /** Settings of one mount. */
 public record MountConfig(
@@ -44,6 +46,7 @@ public record MountConfig(
                         value = "")
                 String rack,
         @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
+        @Setting(doc = "Protocol for all connections: tcp or quic", value = "tcp") String transport,
         @Setting(doc = "Let other users in (allow_other)", value = "true") boolean allowOther,
         @Setting(doc = "POSIX access control lists", value = "true") boolean acl,
         @Setting(doc = "Mount read-only", value = "false") boolean ro,
@@ -116,10 +119,18 @@ public record MountConfig(
     }
 
     public MountConfig {
+        if (TransportKind.named(transport) == null) {
+            throw new IllegalArgumentException(
+                    "setting 'transport': '" + transport + "' is neither tcp nor quic");
+        }
         if (!adapter.equals("kernel") && !adapter.equals("jnr")) {
             throw new IllegalArgumentException(
                     "setting 'adapter': '" + adapter + "' is neither kernel nor jnr");
         }
+    }
+
+    TransportKind transportKind() {
+        return Objects.requireNonNull(TransportKind.named(transport));
     }
 
     /** The limits of the data path, for a volume with chunks of this size. */

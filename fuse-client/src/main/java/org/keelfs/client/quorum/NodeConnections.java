@@ -171,8 +171,12 @@ public final class NodeConnections implements AutoCloseable {
     /** Nodes with their addresses, for messages. */
     String describe(Collection<NodeId> nodes) {
         var names = new ArrayList<String>();
+        String failure = null;
         for (NodeId node : nodes) {
             Dialed dialed = links.get(node);
+            if (failure == null && dialed != null) {
+                failure = dialed.link.quicFailure();
+            }
             names.add(
                     node
                             + (dialed == null
@@ -183,7 +187,7 @@ public final class NodeConnections implements AutoCloseable {
                                             + dialed.name
                                             + ")"));
         }
-        return String.join(", ", names);
+        return String.join(", ", names) + (failure == null ? "" : " [" + failure + "]");
     }
 
     @Override

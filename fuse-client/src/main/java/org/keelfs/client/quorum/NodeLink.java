@@ -131,6 +131,11 @@ final class NodeLink {
         return client.address();
     }
 
+    /** {@link RpcClient#quicFailure}. */
+    @Nullable String quicFailure() {
+        return client.quicFailure();
+    }
+
     /** Sends an empty frame. The result says whether the node answers. */
     CompletableFuture<Boolean> probe() {
         return client.call(RpcMethod.SECTORS, SectorBatchRequest.getDefaultInstance(), attemptMs)

@@ -1,0 +1,195 @@
+package org.keelfs.rpc;
+
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelException;
+import io.netty.channel.ChannelFuture;
+import io.netty.channel.ChannelFutureListener;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoop;
+import io.netty.channel.epoll.EpollDatagramChannel;
+import io.netty.channel.socket.DatagramPacket;
+import io.netty.handler.codec.quic.Quic;
+import io.netty.handler.codec.quic.QuicChannel;
+import io.netty.handler.codec.quic.QuicChannelOption;
+import io.netty.handler.codec.quic.QuicServerCodecBuilder;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.NetworkInterface;
+import java.net.SocketException;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The UDP port of a server. Its sockets and connections are confined to one event loop.
+ *
+ * <p>A socket gets its codec with the first attempt to connect, so QUIC costs nothing until a
+ * client uses it.
+ *
+ * <p>The kernel would answer from any of the host's addresses on a wildcard socket, and clients and
+ * firewalls drop such answers. So an attempt on a wildcard socket also binds one socket for each
+ * address.
+ */
+final class QuicPort {
+    private static final Logger LOG = LoggerFactory.getLogger(QuicPort.class);
+
+    /**
+     * A shorter first datagram is dropped (RFC 9000, 14.1). So no answer is longer than its cause.
+     */
+    private static final int INITIAL_BYTES_MIN = 1200;
+
+    /** The bits of the first byte that mark an Initial packet, and their values. */
+    private static final int TYPE_MASK = 0xb0;
+
+    private static final int TYPE_INITIAL = 0x80;
+
+    /** Least pause between two looks at the host's addresses. */
+    private static final long SCAN_NS = 1_000_000_000L;
+
+    /** Further addresses of the host are served by the wildcard socket. */
+    private static final int SOCKETS_MAX = 64;
+
+    private final RpcTransport transport;
+    private final Acceptor acceptor;
+    private final InetSocketAddress address;
+    private final EventLoop loop;
+    private final Map<InetAddress, Channel> sockets = new ConcurrentHashMap<>();
+    private @Nullable RetryTokens tokens;
+    private long scannedNs = System.nanoTime() - SCAN_NS;
+    private volatile boolean closed;
+
+    QuicPort(RpcTransport transport, Acceptor acceptor, InetSocketAddress address) {
+        this.transport = transport;
+        this.acceptor = acceptor;
+        this.address = address;
+        this.loop = transport.nextLoop();
+    }
+
+    /** Binds a socket for one address of the host, or for the wildcard. */
+    ChannelFuture bind(InetAddress host) {
+        var socket = new EpollDatagramChannel();
+        socket.config().setReusePort(address.getAddress().isAnyLocalAddress());
+        // A send that fails concerns one client, whose connection ends by its silence.
+        var udp = new QuicSocket(socket, transport.allocator(), e -> LOG.debug("UDP fails", e));
+        socket.pipeline().addLast(udp, new Gate(udp, host.isAnyLocalAddress()));
+        sockets.put(host, socket);
+        var _ = socket.closeFuture().addListener(_ -> sockets.remove(host, socket));
+        var _ = loop.register(socket);
+        return socket.bind(new InetSocketAddress(host, address.getPort()))
+                .addListener(ChannelFutureListener.CLOSE_ON_FAILURE);
+    }
+
+    private void maybeBindAddresses() {
+        if (closed || System.nanoTime() - scannedNs < SCAN_NS) {
+            return;
+        }
+        scannedNs = System.nanoTime();
+        try {
+            for (InetAddress host :
+                    NetworkInterface.networkInterfaces()
+                            .flatMap(NetworkInterface::inetAddresses)
+                            .toList()) {
+                if (!host.isLinkLocalAddress()
+                        && !sockets.containsKey(host)
+                        && sockets.size() < SOCKETS_MAX) {
+                    var _ = bind(host);
+                }
+            }
+        } catch (SocketException | ChannelException e) {
+            transport
+                    .peerLog()
+                    .say(address, "cannot listen on each address by UDP: " + e.getMessage());
+        }
+    }
+
+    private ChannelHandler newCodec(QuicSocket udp) {
+        if (tokens == null) {
+            tokens = new RetryTokens(System::nanoTime);
+        }
+        return QuicSocket.configure(new QuicServerCodecBuilder())
+                .initialMaxStreamsBidirectional(1)
+                .tokenHandler(tokens)
+                .sslEngineProvider(
+                        connection -> transport.quicTls().server().newEngine(connection.alloc()))
+                .option(ChannelOption.ALLOCATOR, transport.allocator())
+                .option(QuicChannelOption.SEGMENTED_DATAGRAM_PACKET_ALLOCATOR, udp.segmentation())
+                .handler(
+                        new ChannelInitializer<QuicChannel>() {
+                            @Override
+                            protected void initChannel(QuicChannel connection) {
+                                Handshake handshake = acceptor.handshakeOf(connection);
+                                handshake.begin(connection, Handshake.LATE);
+                                connection
+                                        .pipeline()
+                                        .addLast(new QuicConnection(transport, handshake));
+                            }
+                        })
+                .streamHandler(QuicConnection.streamHandler())
+                .build();
+    }
+
+    /** Frees the port, and waits for that. Not on the event loop. */
+    void close() {
+        closed = true;
+        while (!sockets.isEmpty()) {
+            // Connections that are being closed send their last packet first.
+            loop.submit(() -> {}).awaitUninterruptibly();
+
+            sockets.forEach(
+                    (host, socket) -> {
+                        socket.close().awaitUninterruptibly();
+                        sockets.remove(host);
+                    });
+        }
+    }
+
+    /** Sees each datagram of one socket before the codec. */
+    private final class Gate extends ChannelInboundHandlerAdapter {
+        private final QuicSocket udp;
+        private final boolean wildcard;
+        private boolean hasCodec;
+
+        Gate(QuicSocket udp, boolean wildcard) {
+            this.udp = udp;
+            this.wildcard = wildcard;
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext ctx, Object message) {
+            ByteBuf bytes = ((DatagramPacket) message).content();
+            boolean initial =
+                    bytes.isReadable()
+                            && (bytes.getByte(bytes.readerIndex()) & TYPE_MASK) == TYPE_INITIAL;
+            if (initial ? bytes.readableBytes() >= INITIAL_BYTES_MIN && onAttempt(ctx) : hasCodec) {
+                ctx.fireChannelRead(message);
+            } else {
+                bytes.release();
+            }
+        }
+
+        /** Returns whether the socket has a codec now. */
+        private boolean onAttempt(ChannelHandlerContext ctx) {
+            if (!Quic.isAvailable()) {
+                transport
+                        .peerLog()
+                        .say(address, "QUIC does not load here: " + Quic.unavailabilityCause());
+                return false;
+            }
+            if (wildcard) {
+                maybeBindAddresses();
+            }
+            if (!hasCodec) {
+                ctx.pipeline().addLast(newCodec(udp));
+                hasCodec = true;
+            }
+            return true;
+        }
+    }
+}

@@ -1,0 +1,168 @@
+package org.keelfs.security.tls;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import io.netty.handler.codec.quic.QuicSslContext;
+import io.netty.handler.codec.quic.QuicSslContextBuilder;
+import io.netty.handler.ssl.ClientAuth;
+import java.io.IOException;
+import java.net.Socket;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.CertificateException;
+import java.security.cert.X509Certificate;
+import javax.net.ssl.KeyManagerFactory;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.TrustManagerFactory;
+import javax.net.ssl.X509ExtendedTrustManager;
+import javax.net.ssl.X509TrustManager;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * TLS contexts for QUIC, with the rules of {@link TlsContexts}. A context is made at its first use,
+ * so a process without QUIC connections does not load the native library. Thread-safe.
+ */
+public final class QuicContexts {
+    /** QUIC requires the name of an application protocol (ALPN). */
+    private static final String PROTOCOL = "keelfs";
+
+    /** Name of the session's value that tells why the peer's certificate was refused. */
+    private static final String REFUSAL = "keelfs.refusal";
+
+    private final TlsIdentity identity;
+
+    @GuardedBy("this")
+    private @Nullable QuicSslContext client;
+
+    @GuardedBy("this")
+    private @Nullable QuicSslContext server;
+
+    public QuicContexts(TlsIdentity identity) {
+        this.identity = identity;
+    }
+
+    /** For connections made. */
+    public synchronized QuicSslContext client() {
+        if (client == null) {
+            client =
+                    finish(
+                            QuicSslContextBuilder.forClient()
+                                    .keyManager(keys(), "")
+                                    .endpointIdentificationAlgorithm(null));
+        }
+        return client;
+    }
+
+    /** For connections accepted. */
+    public synchronized QuicSslContext server() {
+        if (server == null) {
+            server =
+                    finish(
+                            QuicSslContextBuilder.forServer(keys(), "")
+                                    .clientAuth(ClientAuth.REQUIRE));
+        }
+        return server;
+    }
+
+    /** Why this side has refused the peer's certificate, or null. The codec drops the cause. */
+    public static @Nullable CertificateException refusalOf(SSLEngine engine) {
+        return (CertificateException) engine.getSession().getValue(REFUSAL);
+    }
+
+    private QuicSslContext finish(QuicSslContextBuilder builder) {
+        try {
+            var trust = TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+            KeyStore store = emptyStore();
+            store.setCertificateEntry("authority", identity.authority());
+            trust.init(store);
+            return builder.trustManager(
+                            new NotingTrust((X509TrustManager) trust.getTrustManagers()[0]))
+                    .applicationProtocols(PROTOCOL)
+                    .earlyData(false)
+                    .build();
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalStateException("cannot set up QUIC with this authority", e);
+        }
+    }
+
+    private KeyManagerFactory keys() {
+        try {
+            KeyStore store = emptyStore();
+            store.setKeyEntry(
+                    "key",
+                    identity.key(),
+                    new char[0],
+                    new X509Certificate[] {identity.certificate()});
+            var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
+            keys.init(store, new char[0]);
+            return keys;
+        } catch (GeneralSecurityException | IOException e) {
+            throw new IllegalStateException("cannot set up QUIC with this certificate", e);
+        }
+    }
+
+    private static KeyStore emptyStore() throws GeneralSecurityException, IOException {
+        KeyStore store = KeyStore.getInstance(TlsContexts.KEY_STORE);
+        store.load(null, null);
+        return store;
+    }
+
+    /** The JDK's checks. A refusal is noted in the session. */
+    private static final class NotingTrust extends X509ExtendedTrustManager {
+        private final X509TrustManager checks;
+
+        NotingTrust(X509TrustManager checks) {
+            this.checks = checks;
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String type, SSLEngine engine)
+                throws CertificateException {
+            try {
+                checkClientTrusted(chain, type);
+            } catch (CertificateException e) {
+                engine.getSession().putValue(REFUSAL, e);
+                throw e;
+            }
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String type, SSLEngine engine)
+                throws CertificateException {
+            try {
+                checkServerTrusted(chain, type);
+            } catch (CertificateException e) {
+                engine.getSession().putValue(REFUSAL, e);
+                throw e;
+            }
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String type, Socket socket)
+                throws CertificateException {
+            checkClientTrusted(chain, type);
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String type, Socket socket)
+                throws CertificateException {
+            checkServerTrusted(chain, type);
+        }
+
+        @Override
+        public void checkClientTrusted(X509Certificate[] chain, String type)
+                throws CertificateException {
+            checks.checkClientTrusted(chain, type);
+        }
+
+        @Override
+        public void checkServerTrusted(X509Certificate[] chain, String type)
+                throws CertificateException {
+            checks.checkServerTrusted(chain, type);
+        }
+
+        @Override
+        public X509Certificate[] getAcceptedIssuers() {
+            return checks.getAcceptedIssuers();
+        }
+    }
+}
