@@ -113,6 +113,10 @@ public enum Metric {
             "Latency of operations that reached the mount: read, write, fsync, metadata",
             "kind"),
     MOUNT_BYTES("keelfs_mount_bytes", "Bytes read and written by programs", "kind"),
+    MOUNT_FETCHED(
+            "keelfs_mount_fetched_bytes",
+            "Bytes read from storage nodes: on this host, in its rack, and other",
+            "distance"),
     MOUNT_READS(
             "keelfs_mount_reads",
             "Reads in pieces of up to 1 MiB; hit: all bytes were cached or prefetched",

@@ -57,7 +57,8 @@ public final class ClusterCommand {
                 names = "--rack",
                 paramLabel = "RACK",
                 defaultValue = "",
-                description = "Rack (failure domain) of this host.")
+                description =
+                        "Rack of this host: the failure domain of its nodes, and where its mounts read first.")
         String rack = "";
 
         ConfigFiles files() {

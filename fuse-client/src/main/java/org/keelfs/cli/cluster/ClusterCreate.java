@@ -187,7 +187,12 @@ final class ClusterCreate implements Callable<Integer> {
             }
         }
         issue(authority, hostname + "-client1", Role.CLIENT);
-        files.client("client", VolumeCommand.MAIN, hostname + "-client1", server, "");
+        files.client(
+                "client",
+                VolumeCommand.MAIN,
+                hostname + "-client1",
+                server,
+                ConfigFiles.rackLine(options.rack));
     }
 
     private CertificateAuthority authority(Path directory) throws IOException {

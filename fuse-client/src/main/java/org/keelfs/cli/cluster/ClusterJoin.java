@@ -213,7 +213,12 @@ final class ClusterJoin implements Callable<Integer> {
         if (newClient) {
             String name = keep(files, reply, reply.getClientCertificate(), clientKey);
             files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));
-            files.client("client", reply.getVolume(), name, admitted.leader(), "");
+            files.client(
+                    "client",
+                    reply.getVolume(),
+                    name,
+                    admitted.leader(),
+                    ConfigFiles.rackLine(options.rack));
             System.err.printf(
                     "to mount the volume: keelfs mount %s DIRECTORY%n", reply.getVolume());
         }

@@ -262,6 +262,11 @@ public record ConfigFiles(InstallPaths paths) {
                 root ? more : more + "\nallow-other: false");
     }
 
+    /** The line of a client's configuration for its rack. Empty for an empty name. */
+    public static String rackLine(String rack) {
+        return rack.isEmpty() ? "" : "rack: " + quoted(rack);
+    }
+
     /** Configures the commands of an administrator, who has the certificate of this name. */
     public void admin(String certificate, Metadata server) throws IOException {
         write("admin", "admin", server.lines(), identity(certificate));

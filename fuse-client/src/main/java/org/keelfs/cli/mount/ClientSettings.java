@@ -1,6 +1,7 @@
 package org.keelfs.cli.mount;
 
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -9,6 +10,8 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -53,6 +56,11 @@ final class ClientSettings {
         settings.set("key", login.key().toString());
         settings.set("password-file", login.secret(name).toString());
         settings.set("allow-other", "false");
+        // A login has no file of settings. Its host may have joined with a rack.
+        Path host = InstallPaths.of(null).client();
+        if (Files.isReadable(host) && System.getenv(ConfigFile.environmentName("rack")) == null) {
+            settings.set("rack", ConfigFiles.setting(host, "rack"));
+        }
         return settings;
     }
 

@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
@@ -69,6 +70,11 @@ public final class MountCommand implements Callable<Integer> {
                 mountPoint,
                 () -> {
                     LOG.info("{} is mounted at {}", volume, mountPoint);
+                    if (!concluded.rack().isEmpty()) {
+                        LOG.info(
+                                "Reads prefer this host, then the rack {}",
+                                Printable.of(concluded.rack()));
+                    }
                     DaemonProcess.ready();
                 });
     }

@@ -193,7 +193,8 @@ public final class ClientStack implements AutoCloseable {
         closers.push(data::close);
         this.inspector = newInspector(directory, activity, io);
         this.meters =
-                MountMetrics.of(transport.statistics(), data.statistics(), io.rounds(), activity);
+                MountMetrics.of(
+                        transport.statistics(), data.statistics(), io.rounds(), nodes, activity);
         serveMetrics();
         this.vfs =
                 new Vfs(

@@ -9,11 +9,14 @@ import java.util.TreeMap;
 import java.util.concurrent.Executors;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.data.DataStatistics;
+import org.keelfs.client.quorum.Distance;
+import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.RoundStatistics;
 import org.keelfs.metrics.Latencies;
 import org.keelfs.metrics.Meters;
@@ -43,7 +46,11 @@ final class MountMetrics {
     }
 
     static Meters of(
-            RpcStatistics rpc, DataStatistics data, RoundStatistics rounds, Activity activity) {
+            RpcStatistics rpc,
+            DataStatistics data,
+            RoundStatistics rounds,
+            NodeConnections nodes,
+            Activity activity) {
         var meters = new Meters();
         RpcMetrics.register(rpc, meters);
         meters.gauge(Metric.MOUNT_DIRTY, data::dirtyBytes);
@@ -62,6 +69,15 @@ final class MountMetrics {
                 Metric.MOUNT_OPERATIONS, byKind(Activity.Kind.values(), activity::latencies));
         meters.histograms(
                 Metric.QUORUM_ROUND, byKind(RoundStatistics.Kind.values(), rounds::times));
+        meters.counters(
+                Metric.MOUNT_FETCHED,
+                () ->
+                        Stream.of(Distance.values())
+                                .map(
+                                        distance ->
+                                                new Meters.Sample(
+                                                        nodes.bytesFrom(distance),
+                                                        distance.name().toLowerCase(Locale.ROOT))));
         return meters;
     }
 

@@ -108,6 +108,7 @@ public final class FragmentIo {
                             RegisterRequest asked,
                             SectorAnswer answer,
                             PayloadBuffer frame) {
+                        var _ = nodes.sources().count(from, answer);
                         result.complete(
                                 answer instanceof SectorAnswer.Replied(var reply)
                                         ? new NodeAnswer(

@@ -2,7 +2,6 @@ package org.keelfs.client.quorum;
 
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -31,6 +30,7 @@ public final class NodeConnections implements AutoCloseable {
     private final NodeDialer dialer;
     private final QuorumConfig config;
     private final NodeDistances distances;
+    private final ReadSources sources;
     private final MissedWrites missed = new MissedWrites();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
@@ -47,6 +47,7 @@ public final class NodeConnections implements AutoCloseable {
 
     public NodeConnections(NodeDialer dialer, QuorumConfig config, ClientLocation location) {
         this.distances = new NodeDistances(location);
+        this.sources = new ReadSources(distances::of, config);
         this.dialer = dialer;
         this.config = config;
     }
@@ -94,17 +95,18 @@ public final class NodeConnections implements AutoCloseable {
         return dialed.link;
     }
 
-    /**
-     * Nodes in order of preference: those that answer in time first, otherwise rotated by {@code
-     * turn}.
-     */
+    /** See {@link ReadSources#order}. */
     List<NodeId> order(List<NodeId> nodes, int turn) {
-        var ordered = new ArrayList<NodeId>(nodes.size());
-        for (int i = 0; i < nodes.size(); i++) {
-            ordered.add(nodes.get(Math.floorMod(turn + i, nodes.size())));
-        }
-        ordered.sort(Comparator.comparing(this::isSuspect));
-        return ordered;
+        return sources.order(nodes, turn, this::isSuspect, System.nanoTime());
+    }
+
+    ReadSources sources() {
+        return sources;
+    }
+
+    /** Bytes that reads have taken from nodes at this distance. */
+    public long bytesFrom(Distance distance) {
+        return sources.bytesFrom(distance);
     }
 
     /**

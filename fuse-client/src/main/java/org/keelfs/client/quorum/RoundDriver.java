@@ -95,6 +95,7 @@ final class RoundDriver<O> implements AnswerSink {
     public void onAnswer(
             NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
         chunk.onSettled(from, true);
+        chunk.nodes().sources().onSettled(from, request, answer, System.nanoTime());
         chunk.nodes().missed().onSettled(from, request, answer, isSettledBySeal(answer));
         switch (answer) {
             case SectorAnswer.Replied(RegisterReply reply) ->
@@ -116,6 +117,7 @@ final class RoundDriver<O> implements AnswerSink {
     @Override
     public void onFailure(NodeId from, RegisterRequest request, String why) {
         chunk.onSettled(from, false);
+        chunk.nodes().sources().onSettled(from, request, null, System.nanoTime());
         chunk.nodes().missed().onSettled(from, request, null, false);
         LOG.debug("{} of {} failed: {}", request.getClass().getSimpleName(), request.chunk(), why);
         fail(from, request);
@@ -188,6 +190,11 @@ final class RoundDriver<O> implements AnswerSink {
                 (node, requests) -> {
                     requests.forEach(_ -> chunk.onSent(node));
                     requests.forEach(chunk.nodes().missed()::onSent);
+                    requests.forEach(
+                            request ->
+                                    chunk.nodes()
+                                            .sources()
+                                            .onSent(node, request, System.nanoTime()));
                     chunk.nodes().link(node).send(chunk::capability, requests, this);
                 });
         if (finished) {

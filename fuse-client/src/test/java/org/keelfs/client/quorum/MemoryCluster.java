@@ -20,6 +20,7 @@ import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.register.ReadRound;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.NameHash;
 import org.keelfs.wire.proto.MetadataProto.Layout;
 import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.Replica;
@@ -123,11 +124,16 @@ public final class MemoryCluster implements AutoCloseable {
 
     /** A mount: its session takes every lease over, so each chunk gets a fresh epoch. */
     public ChunkIo mount(QuorumConfig config) {
+        return mount(config, ClientLocation.UNKNOWN);
+    }
+
+    /** The same at a location. Node N is on the host hostN, in the rack rackN. */
+    ChunkIo mount(QuorumConfig config, ClientLocation location) {
         long session = sessions.incrementAndGet();
         return new ChunkIo(
                 config,
                 layouts(session),
-                new NodeConnections((_, _, port) -> nodes.get(port - 1), config),
+                new NodeConnections((_, _, port) -> nodes.get(port - 1), config, location),
                 timer,
                 workers);
     }
@@ -282,6 +288,8 @@ public final class MemoryCluster implements AutoCloseable {
                     Replica.newBuilder()
                             .setNode(i)
                             .setHost("memory")
+                            .setHostnameHash(NameHash.of("host" + i))
+                            .setRackHash(NameHash.of("rack" + i))
                             .setPort(i)
                             .setCapability(capability(row))
                             .setAlive(true));

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.cli.host.ConfigFiles;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -67,9 +68,11 @@ final class NewClusterTest {
                     "--foreground");
         }
         for (int host = 5; host <= 6; host++) {
-            hosts.run(host, "cluster", "join", tokens.get(host - 2), "--client").orThrow();
+            hosts.run(host, "cluster", "join", tokens.get(host - 2), "--client", "--rack=hall 2")
+                    .orThrow();
             Path point = Files.createDirectories(hosts.home(host).resolve("mnt"));
             String config = hosts.home(host).resolve("conf/client.yaml").toString();
+            assertEquals("hall 2", ConfigFiles.setting(Path.of(config), "rack"));
             hosts.startAlone(host, "mount", "main", point.toString(), "--config", config);
         }
         hosts.await("two mounts", () -> hosts.isMounted(5) && hosts.isMounted(6));

@@ -1,0 +1,209 @@
+package org.keelfs.client.quorum;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.NodeId;
+import org.keelfs.model.Payload;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.register.ValueRun;
+import org.keelfs.wire.SectorAnswer;
+
+/**
+ * Chooses the replicas to read from (DESIGN, "Near replicas"). Thread-safe; never blocks.
+ *
+ * <p>The nearest node is first, unless it is busy: slow, and much slower than farther nodes. The
+ * comparison tells a busy node from a slow line of this client, which delays all nodes alike.
+ */
+final class ReadSources {
+    /**
+     * A busy node is so many times slower than farther ones. Less is not worth the traffic between
+     * racks.
+     */
+    private static final int BUSY_FACTOR = 3;
+
+    /**
+     * Unanswered reads count in whole MiB. So small neighbouring reads go to one node, in one
+     * frame.
+     */
+    private static final int MIB_SECTORS = 256;
+
+    private static final Comparator<RankedSource> BEST_FIRST =
+            Comparator.comparing(RankedSource::failing)
+                    .thenComparing(RankedSource::busy)
+                    .thenComparing(RankedSource::distance)
+                    .thenComparing(RankedSource::suspect)
+                    .thenComparingInt(RankedSource::unansweredMib);
+
+    private final Function<NodeId, Distance> distances;
+
+    /**
+     * A node with a better pace is never compared: by default 25 ms for a MiB, or 5 ms for a small
+     * read.
+     */
+    private final long slowNs;
+
+    @GuardedBy("this")
+    private final Map<NodeId, NodeReads> nodes = new HashMap<>();
+
+    /**
+     * One timer for all nodes at a distance. So the reads for a comparison do not grow with the
+     * cluster.
+     */
+    @GuardedBy("this")
+    private final Map<Distance, ReadTimer> groups = new EnumMap<>(Distance.class);
+
+    private final Map<Distance, LongAdder> bytes = new ConcurrentHashMap<>();
+
+    private static final class NodeReads {
+        final ReadTimer timer = new ReadTimer();
+
+        /** Changes only while no read is unanswered. */
+        Distance group = Distance.OTHER;
+
+        int unansweredSectors;
+    }
+
+    /**
+     * @param failing suspect, and the lateness has no excuse
+     */
+    private record RankedSource(
+            NodeId node,
+            boolean failing,
+            boolean busy,
+            Distance distance,
+            boolean suspect,
+            int unansweredMib) {}
+
+    ReadSources(Function<NodeId, Distance> distances, QuorumConfig config) {
+        this.distances = distances;
+        this.slowNs = config.lateMs() * 1_000_000 / 4 / ReadTimer.MIB_LOAD;
+    }
+
+    /** The nodes in order of preference. Equal ones are rotated by {@code turn}. */
+    List<NodeId> order(List<NodeId> sources, int turn, Predicate<NodeId> isSuspect, long nowNs) {
+        var plain = new ArrayList<RankedSource>(sources.size());
+        var ranked = new ArrayList<RankedSource>(sources.size());
+        synchronized (this) {
+            for (int i = 0; i < sources.size(); i++) {
+                NodeId node = sources.get(Math.floorMod(turn + i, sources.size()));
+                boolean suspect = isSuspect.test(node);
+                plain.add(
+                        new RankedSource(
+                                node,
+                                suspect,
+                                false,
+                                distances.apply(node),
+                                suspect,
+                                reads(node).unansweredSectors / MIB_SECTORS));
+            }
+            for (RankedSource source : plain) {
+                ranked.add(compared(source, plain, nowNs));
+            }
+        }
+        ranked.sort(BEST_FIRST);
+        return ranked.stream().map(RankedSource::node).toList();
+    }
+
+    /** Compares a source with the farther ones, if there are any. */
+    @GuardedBy("this")
+    private RankedSource compared(RankedSource source, List<RankedSource> all, long nowNs) {
+        boolean hasFarther = false;
+        long fartherNs = Long.MAX_VALUE;
+        for (RankedSource other : all) {
+            if (other.distance.compareTo(source.distance) > 0) {
+                hasFarther = true;
+                if (!other.suspect) {
+                    fartherNs = Math.min(fartherNs, group(other.distance).expectedNs(nowNs));
+                }
+            }
+        }
+        ReadTimer timer = reads(source.node).timer;
+        if (!hasFarther || !timer.isKnown(nowNs)) {
+            return source;
+        }
+        long paceNs = Math.max(timer.provenNs(nowNs), source.suspect ? timer.runningNs(nowNs) : 0);
+        boolean busy = (source.suspect || paceNs > slowNs) && paceNs / BUSY_FACTOR > fartherNs;
+        // On a slow line, a node is late merely because it gets the reads.
+        return new RankedSource(
+                source.node,
+                source.suspect && busy,
+                busy,
+                source.distance,
+                source.suspect,
+                source.unansweredMib);
+    }
+
+    /** Each request must be followed by one {@link #onSettled}. */
+    void onSent(NodeId node, RegisterRequest request, long nowNs) {
+        if (request instanceof RegisterRequest.Read read) {
+            synchronized (this) {
+                NodeReads reads = reads(node);
+                if (reads.timer.isIdle()) {
+                    reads.group = distances.apply(node);
+                }
+                reads.unansweredSectors += read.run().count();
+                reads.timer.onSent(node, read, nowNs);
+                group(reads.group).onSent(node, read, nowNs);
+            }
+        }
+    }
+
+    /**
+     * @param answer null: the request has failed
+     */
+    void onSettled(
+            NodeId node, RegisterRequest request, @Nullable SectorAnswer answer, long nowNs) {
+        boolean answered = count(node, answer);
+        if (request instanceof RegisterRequest.Read read) {
+            synchronized (this) {
+                NodeReads reads = reads(node);
+                reads.unansweredSectors -= read.run().count();
+                reads.timer.onSettled(node, read, answered, nowNs);
+                group(reads.group).onSettled(node, read, answered, nowNs);
+            }
+        }
+    }
+
+    /** Counts the bytes of an answer. Returns whether it has values. */
+    boolean count(NodeId node, @Nullable SectorAnswer answer) {
+        if (!(answer instanceof SectorAnswer.Replied(RegisterReply.Values(var values)))) {
+            return false;
+        }
+        long sum = 0;
+        for (ValueRun value : values) {
+            sum += value.isHole() ? 0 : (long) value.run().count() * Payload.STORED_SECTOR_BYTES;
+        }
+        bytes(distances.apply(node)).add(sum);
+        return true;
+    }
+
+    /** Bytes of stored sectors that have come from nodes at this distance. */
+    long bytesFrom(Distance distance) {
+        return bytes(distance).sum();
+    }
+
+    private LongAdder bytes(Distance distance) {
+        return bytes.computeIfAbsent(distance, _ -> new LongAdder());
+    }
+
+    @GuardedBy("this")
+    private NodeReads reads(NodeId node) {
+        return nodes.computeIfAbsent(node, _ -> new NodeReads());
+    }
+
+    @GuardedBy("this")
+    private ReadTimer group(Distance distance) {
+        return groups.computeIfAbsent(distance, _ -> new ReadTimer());
+    }
+}
