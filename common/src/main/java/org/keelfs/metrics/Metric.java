@@ -117,6 +117,10 @@ public enum Metric {
             "keelfs_mount_fetched_bytes",
             "Bytes read from storage nodes: on this host, in its rack, and other",
             "distance"),
+    MOUNT_RELAY(
+            "keelfs_mount_relay_bytes",
+            "Bytes for replicas that a relay has passed on, or that were resent after a push",
+            "kind"),
     MOUNT_READS(
             "keelfs_mount_reads",
             "Reads in pieces of up to 1 MiB; hit: all bytes were cached or prefetched",

@@ -49,7 +49,8 @@ public interface RpcAuthority {
                                 DIAGNOSE ->
                                 role == Role.ADMIN;
                         case RENEW_CERTIFICATE -> role != Role.METADATA;
-                        case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT -> role == Role.NODE;
+                        case REGISTER_NODE, HEARTBEAT, CHUNK_REPORT, LOCATE_NODE ->
+                                role == Role.NODE;
                         case AUDIT_READ, AUDIT_VERIFY -> role == Role.ADMIN;
                         case VOLUME_PASSWD -> role == Role.ADMIN;
                         case VOLUME_REMOVE -> role == Role.ADMIN || role == Role.PERSON;
@@ -62,7 +63,14 @@ public interface RpcAuthority {
                         case FIND_LEADER -> true;
                         case INSPECT_CHUNKS, LIST_CHUNKS -> false;
                         case ADD_MEMBER, RECORD_CERTIFICATES -> role == Role.METADATA;
-                        case RECALL, LOCK_NOTICE, SECTORS, DROP_CHUNKS, MOVE_CHUNK, REBUILD, RAFT ->
+                        case RECALL,
+                                LOCK_NOTICE,
+                                SECTORS,
+                                PUSH,
+                                DROP_CHUNKS,
+                                MOVE_CHUNK,
+                                REBUILD,
+                                RAFT ->
                                 false;
                     };
 
@@ -75,6 +83,7 @@ public interface RpcAuthority {
                     switch (method) {
                         case SECTORS ->
                                 role.opensSessions() || role == Role.NODE || role == Role.METADATA;
+                        case PUSH -> role.opensSessions() || role == Role.NODE;
                         case DROP_CHUNKS, MOVE_CHUNK, REBUILD -> role == Role.METADATA;
                         case INSPECT_CHUNKS, LIST_CHUNKS -> role == Role.METADATA;
                         case DIAGNOSE -> role == Role.ADMIN;

@@ -135,6 +135,10 @@ public enum RpcMethod {
     DIFF(265),
     /** WatchRequest, WatchReply. */
     WATCH(266),
+    /** Client or node to node: PushRequest with payload, PushReply. */
+    PUSH(295),
+    /** Node to metadata server: LocateNodeRequest, LocateNodeReply. */
+    LOCATE_NODE(296),
     /** Admin: AuditReadRequest, AuditReadReply. */
     AUDIT_READ(160),
     /** Admin: AuditVerifyRequest, AuditVerifyReply. */

@@ -86,6 +86,15 @@ public final class MessageLimits {
      */
     public static final int SMALL_OPERATIONS_BYTES_MAX = 2 << 20;
 
+    /**
+     * Bytes of the shortest run that is relayed. Below it, the second round trip costs more than
+     * the bytes.
+     */
+    public static final int PUSH_BYTES_MIN = 32 * Payload.STORED_SECTOR_BYTES;
+
+    /** Time in which a relay passes bytes on. Then it answers without the slower targets. */
+    public static final long FORWARD_MS = 2_000;
+
     /** Replicas of a chunk. Beyond seven a quorum waits for more nodes than fail together. */
     public static final int REPLICAS_MAX = 7;
 

@@ -29,6 +29,9 @@ import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.service.CopyOnWrite;
 import org.keelfs.node.service.DropService;
 import org.keelfs.node.service.InspectService;
+import org.keelfs.node.service.NodeDirectory;
+import org.keelfs.node.service.ParkedBytes;
+import org.keelfs.node.service.PushService;
 import org.keelfs.node.service.SectorService;
 import org.keelfs.node.service.ServerClock;
 import org.keelfs.node.store.DiskErrors;
@@ -39,6 +42,7 @@ import org.keelfs.node.store.StoreLock;
 import org.keelfs.process.Diagnosis;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcAuthority;
+import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
@@ -75,6 +79,9 @@ public final class RunningNode implements AutoCloseable {
     /** Calls of fsck that wait. A check sends one for each fragment of a pack at most. */
     private static final int WAITING_INSPECTIONS_MAX = 32;
 
+    /** More than fit into the memory for parked runs. */
+    private static final int WAITING_PUSHES_MAX = 256;
+
     private static final long STOP_TIMEOUT_MS = 10_000;
 
     /** Progress of the scrubber, in the store's directory. */
@@ -89,6 +96,7 @@ public final class RunningNode implements AutoCloseable {
     private final DropService drops;
     private final InspectService inspections;
     private final SectorService sectors;
+    private final PushService pushes;
     private final ReplicaPuller mover;
     private final BufferPool pool;
     private final Meters metrics;
@@ -138,6 +146,8 @@ public final class RunningNode implements AutoCloseable {
             this.transport = new RpcTransport(identity, rpcConfig(config));
             open.push(transport);
             this.mover = mover(store, index, scrubber, onFatal, transport);
+            LeaderFinder server = metadataServer();
+            this.pushes = pushes(verifier, clock, server, cores);
             this.listener =
                     transport.listen(
                             new InetSocketAddress(config.host(), config.port()),
@@ -157,11 +167,23 @@ public final class RunningNode implements AutoCloseable {
                             heartbeat ->
                                     describe(heartbeat, store, index, scrubber, files.errors()));
             var peers = new PeerChecks(verifier, clock, transport::revoke);
-            open.push(new MetadataLink(metadataServer(), reports, peers, sectors, drops, onFatal));
+            open.push(new MetadataLink(server, reports, peers, sectors, drops, onFatal));
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
         }
+    }
+
+    private PushService pushes(
+            CapabilityVerifier verifier, ServerClock clock, RpcCaller server, int cores) {
+        var directory =
+                new NodeDirectory(
+                        server,
+                        node ->
+                                transport.connectToNode(
+                                        node.getName(), node.getHost(), node.getPort(), 1));
+        var hashers = worker("push-hasher", Math.clamp(cores / 4, 1, 4), WAITING_PUSHES_MAX);
+        return new PushService(verifier, clock, sectors.parked(), directory, hashers);
     }
 
     private InspectService inspections(SectorStore store, ChunkIndex index, BufferPool pool) {
@@ -306,7 +328,7 @@ public final class RunningNode implements AutoCloseable {
         }
     }
 
-    private static Meters metrics(
+    private Meters metrics(
             SectorStore store,
             ChunkIndex index,
             BufferPool pool,
@@ -331,14 +353,24 @@ public final class RunningNode implements AutoCloseable {
         meters.counter(Metric.STORE_REPAIRED, index::repairedSectorCount);
         meters.counter(Metric.STORE_DISK_ERRORS, errors::count);
         meters.gauge(Metric.STORE_SCRUBBED, () -> scrubber.lastEndMs() / 1e3);
-        meters.gauges(Metric.BUFFER_USED, Meters.of(Map.of("sectors", pool::bytesInUse)));
-        meters.gauges(Metric.BUFFER_BUDGET, Meters.of(Map.of("sectors", pool::budgetBytes)));
+        meters.gauges(
+                Metric.BUFFER_USED,
+                Meters.of(Map.of("sectors", pool::bytesInUse, "pushed", sectors.parked()::bytes)));
+        meters.gauges(
+                Metric.BUFFER_BUDGET,
+                Meters.of(
+                        Map.of(
+                                "sectors",
+                                pool::budgetBytes,
+                                "pushed",
+                                () -> ParkedBytes.BYTES_MAX)));
         return meters;
     }
 
     private void onRequest(RpcRequest request) {
         switch (request.method()) {
             case SECTORS -> sectors.onSectors(request);
+            case PUSH -> pushes.onPush(request);
             case DROP_CHUNKS -> {
                 drops.onDrops(request.decode(DropChunksRequest.parser()).getDropsList());
                 request.reply(DropChunksReply.getDefaultInstance());

@@ -32,6 +32,7 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
+import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.capability.CapabilityKeys;
 import org.keelfs.security.capability.CapabilitySigner;
@@ -52,6 +53,7 @@ import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
 import org.keelfs.wire.proto.MetadataProto.Revocation;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
 
 /** A real node with a real client over TLS, and as much of a metadata server as a node talks to. */
 final class TestCluster implements AutoCloseable {
@@ -82,6 +84,8 @@ final class TestCluster implements AutoCloseable {
     private final Path directory;
     private final CapabilityKeys keys = new CapabilityKeys(new byte[CapabilityKeys.KEY_BYTES]);
     private final CapabilitySigner signer = new CapabilitySigner(keys);
+    private final CertificateAuthority authority;
+    private final List<RpcTransport> others = new ArrayList<>();
     private final TlsIdentity clientIdentity;
     private final RpcTransport metadata;
     private final RpcTransport client;
@@ -93,7 +97,7 @@ final class TestCluster implements AutoCloseable {
     TestCluster(Path directory) throws Exception {
         this.directory = directory;
         var pki = directory.resolve("pki");
-        var authority = CertificateAuthority.create(pki);
+        authority = CertificateAuthority.create(pki);
         var metadataIdentity = authority.issue("metadata1", Role.METADATA, List.of());
         authority.issue("node1", Role.NODE, List.of());
         clientIdentity = authority.issue("client1", Role.CLIENT, List.of());
@@ -185,6 +189,7 @@ final class TestCluster implements AutoCloseable {
             }
             case FIND_LEADER ->
                     request.reply(FindLeaderReply.newBuilder().setIncarnation(1).build());
+            case LOCATE_NODE -> request.fail(RpcStatus.REFUSED, "there is no other node");
             default -> throw new IllegalStateException("unexpected " + request.method());
         }
     }
@@ -206,17 +211,33 @@ final class TestCluster implements AutoCloseable {
                 .build();
     }
 
+    SignedCapability sign(Capability capability) {
+        synchronized (signer) {
+            return signer.sign(new NodeId(NODE), capability, System.currentTimeMillis());
+        }
+    }
+
+    /** The connection of the client that the capabilities name. */
+    RpcClient calls() {
+        return calls;
+    }
+
+    /** A connection of another holder of a certificate. */
+    RpcClient connect(String name, Role role) throws IOException {
+        var transport = new RpcTransport(authority.issue(name, role, List.of()), RpcConfig.DEFAULT);
+        others.add(transport);
+        return transport.connect("127.0.0.1", node.address().getPort(), Role.NODE, 1);
+    }
+
     /** Sends requests in one frame under one capability each. */
     List<SectorAnswer> send(UnaryOperator<Capability> change, RegisterRequest... requests)
             throws Exception {
-        var signed = new ArrayList<org.keelfs.wire.proto.NodeProto.SignedCapability>();
+        var signed = new ArrayList<SignedCapability>();
         var operations = new ArrayList<RegisterCodec.Operation>();
         for (var request : requests) {
             operations.add(new RegisterCodec.Operation(signed.size(), request));
             var capability = change.apply(capability(request.chunk(), request.epoch()));
-            synchronized (signer) {
-                signed.add(signer.sign(new NodeId(NODE), capability, System.currentTimeMillis()));
-            }
+            signed.add(sign(capability));
         }
         var frame = RegisterCodec.encodeRequests(signed, operations);
         RpcReply reply =
@@ -281,6 +302,7 @@ final class TestCluster implements AutoCloseable {
     @Override
     public void close() {
         stopNode();
+        others.forEach(RpcTransport::close);
         client.close();
         metadata.close();
     }

@@ -6,6 +6,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.data.DataConfig;
+import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
 import org.keelfs.rpc.TransportKind;
@@ -45,6 +46,11 @@ public record MountConfig(
                                 "Rack of this host, whose nodes are read first; empty: that of a node on this host",
                         value = "")
                 String rack,
+        @Setting(
+                        doc =
+                                "Send a large write to one replica, which passes it on: auto (on a slow line), on or off",
+                        value = "auto")
+                String relay,
         @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
         @Setting(doc = "Protocol for all connections: tcp or quic", value = "tcp") String transport,
         @Setting(doc = "Let other users in (allow_other)", value = "true") boolean allowOther,
@@ -123,6 +129,7 @@ public record MountConfig(
             throw new IllegalArgumentException(
                     "setting 'transport': '" + transport + "' is neither tcp nor quic");
         }
+        var _ = RelayMode.parse(relay);
         if (!adapter.equals("kernel") && !adapter.equals("jnr")) {
             throw new IllegalArgumentException(
                     "setting 'adapter': '" + adapter + "' is neither kernel nor jnr");

@@ -53,6 +53,14 @@ final class MountMetrics {
             Activity activity) {
         var meters = new Meters();
         RpcMetrics.register(rpc, meters);
+        meters.counters(
+                Metric.MOUNT_RELAY,
+                Meters.of(
+                        Map.of(
+                                "relayed",
+                                nodes.relay()::relayedBytes,
+                                "resent",
+                                nodes.relay()::resentBytes)));
         meters.gauge(Metric.MOUNT_DIRTY, data::dirtyBytes);
         meters.gauge(Metric.MOUNT_CACHED, data::cachedBytes);
         meters.counters(

@@ -31,6 +31,7 @@ public final class NodeConnections implements AutoCloseable {
     private final QuorumConfig config;
     private final NodeDistances distances;
     private final ReadSources sources;
+    private final WriteRelay relay;
     private final MissedWrites missed = new MissedWrites();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
@@ -50,6 +51,7 @@ public final class NodeConnections implements AutoCloseable {
         this.sources = new ReadSources(distances::of, config);
         this.dialer = dialer;
         this.config = config;
+        this.relay = new WriteRelay(this, config);
     }
 
     /** Remembers what a layout says of a node. The node may have moved. */
@@ -76,11 +78,13 @@ public final class NodeConnections implements AutoCloseable {
                                 replica.getPort(),
                                 new NodeLink(
                                         node,
-                                        dialer.connect(
-                                                replica.getName(),
-                                                replica.getHost(),
-                                                replica.getPort()),
-                                        config)));
+                                        () ->
+                                                dialer.connect(
+                                                        replica.getName(),
+                                                        replica.getHost(),
+                                                        replica.getPort()),
+                                        config,
+                                        relay::onDelivered)));
         if (old != null) {
             LOG.info("{} moved to {}", node, Endpoints.of(replica.getHost(), replica.getPort()));
             old.link.close();
@@ -135,6 +139,11 @@ public final class NodeConnections implements AutoCloseable {
     boolean isSuspect(NodeId node) {
         Dialed dialed = links.get(node);
         return dialed == null || dialed.link.isSuspect();
+    }
+
+    /** Sends the large writes that go by a relay. */
+    public WriteRelay relay() {
+        return relay;
     }
 
     /** The writes that nodes have missed, for the metadata server. */

@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
 import org.keelfs.buffer.PayloadBuffer;
@@ -65,6 +66,11 @@ final class NodeLink {
 
     private final NodeId node;
     private final RpcClient client;
+
+    /** Connections of their own, so that no WRITE waits behind the bytes of later runs. */
+    private final RpcClient pushes;
+
+    private final Deliveries deliveries;
     private final long attemptMs;
     private final long lateNs;
 
@@ -118,11 +124,29 @@ final class NodeLink {
      * @param inFlight frames with bytes in flight when it was sent, itself included
      */
     private record Frame(
-            List<Queued> operations, @Nullable FrameWindow window, int inFlight, long sentNs) {}
+            List<Queued> operations, @Nullable FrameWindow window, int inFlight, long sentNs) {
+        int writtenBytes() {
+            int bytes = 0;
+            for (Queued each : operations) {
+                bytes += each.request instanceof RegisterRequest.Write ? each.bytes : 0;
+            }
+            return bytes;
+        }
+    }
 
-    NodeLink(NodeId node, RpcClient client, QuorumConfig config) {
+    /** See {@link WriteRelay#onDelivered}. */
+    interface Deliveries {
+        void onDelivered(int bytes, long sentNs, int heldUs);
+    }
+
+    /**
+     * @param dial makes a client that connects with its first call
+     */
+    NodeLink(NodeId node, Supplier<RpcClient> dial, QuorumConfig config, Deliveries deliveries) {
         this.node = node;
-        this.client = client;
+        this.client = dial.get();
+        this.pushes = dial.get();
+        this.deliveries = deliveries;
         this.attemptMs = config.attemptMs();
         this.lateNs = config.lateMs() * 1_000_000;
     }
@@ -134,6 +158,20 @@ final class NodeLink {
     /** {@link RpcClient#quicFailure}. */
     @Nullable String quicFailure() {
         return client.quicFailure();
+    }
+
+    /** For frames that need neither a window nor company. */
+    RpcClient client() {
+        return client;
+    }
+
+    RpcClient pushes() {
+        return pushes;
+    }
+
+    /** Whether frames with bytes are in flight. */
+    synchronized boolean hasLargeFrames() {
+        return largeFrames > 0;
     }
 
     /** Sends an empty frame. The result says whether the node answers. */
@@ -156,7 +194,7 @@ final class NodeLink {
     }
 
     boolean isTransferring() {
-        return client.progress().isUnderWay();
+        return client.progress().isUnderWay() || pushes.progress().isUnderWay();
     }
 
     /** The node has failed, was late, or is silent at the metadata server. */
@@ -391,6 +429,10 @@ final class NodeLink {
             if (batch.getCrowded()) {
                 onCrowded();
             }
+            int sent = frame.writtenBytes();
+            if (sent >= MessageLimits.PUSH_BYTES_MIN) {
+                deliveries.onDelivered(sent, frame.sentNs, batch.getHeldUs());
+            }
             answers = RegisterCodec.decodeReplies(batch, reply.payload(), frame.operations.size());
         } catch (GarbledFrameException | RuntimeException e) {
             onTrouble();
@@ -449,5 +491,6 @@ final class NodeLink {
 
     void close() {
         client.close();
+        pushes.close();
     }
 }

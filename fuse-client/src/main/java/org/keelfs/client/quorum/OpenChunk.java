@@ -351,7 +351,9 @@ public class OpenChunk {
      * them.
      */
     public int writeWindow() {
-        return links().mapToInt(NodeLink::writeWindow).max().orElseThrow();
+        return Math.max(
+                nodes().relay().window(),
+                links().mapToInt(NodeLink::writeWindow).max().orElseThrow());
     }
 
     /**

@@ -15,13 +15,20 @@ public record QuorumConfig(
         long attemptMs,
         long hedgeMs,
         long operationTimeoutMs,
-        long epochSectorsMax) {
+        long epochSectorsMax,
+        RelayMode relay) {
     /** Limit for random nonces of 96 bits with one key. */
     public static final long EPOCH_SECTORS_MAX = 1L << 31;
 
-    /** Uses this limit. */
+    /** Uses this limit, and no relay. */
     public QuorumConfig(int chunkSectors, long attemptMs, long hedgeMs, long operationTimeoutMs) {
-        this(chunkSectors, attemptMs, hedgeMs, operationTimeoutMs, EPOCH_SECTORS_MAX);
+        this(
+                chunkSectors,
+                attemptMs,
+                hedgeMs,
+                operationTimeoutMs,
+                EPOCH_SECTORS_MAX,
+                RelayMode.OFF);
     }
 
     /**
@@ -35,5 +42,11 @@ public record QuorumConfig(
     /** The defaults. */
     public static QuorumConfig of(int chunkBytes, long operationTimeoutMs) {
         return new QuorumConfig(chunkBytes / 4096, 5_000, 1_000, operationTimeoutMs);
+    }
+
+    /** A copy with another use of relays. */
+    public QuorumConfig withRelay(RelayMode mode) {
+        return new QuorumConfig(
+                chunkSectors, attemptMs, hedgeMs, operationTimeoutMs, epochSectorsMax, mode);
     }
 }

@@ -17,6 +17,7 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
+import org.keelfs.register.WriteRound;
 import org.keelfs.wire.SectorAnswer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -47,6 +48,9 @@ final class RoundDriver<O> implements AnswerSink {
         private @Nullable O outcome;
         private boolean overdue;
 
+        /** The first sending of a write. Only this one may go by a relay. */
+        private RegisterRequest.@Nullable Write fresh;
+
         @Override
         public void send(NodeId to, RegisterRequest request) {
             if (!inFlight.add(to, request)) {
@@ -76,7 +80,11 @@ final class RoundDriver<O> implements AnswerSink {
      */
     CompletableFuture<O> start() {
         chunk.ticker().add(this);
-        enter((r, out) -> r.start(roundTimeNs(), out));
+        enter(
+                (r, out) -> {
+                    r.start(roundTimeNs(), out);
+                    out.fresh = r instanceof WriteRound write ? write.request() : null;
+                });
         return done;
     }
 
@@ -195,8 +203,16 @@ final class RoundDriver<O> implements AnswerSink {
                                     chunk.nodes()
                                             .sources()
                                             .onSent(node, request, System.nanoTime()));
-                    chunk.nodes().link(node).send(chunk::capability, requests, this);
                 });
+        if (effects.fresh != null) {
+            chunk.nodes()
+                    .relay()
+                    .offer(chunk::capability, effects.fresh, effects.outgoing.keySet(), this)
+                    .forEach(effects.outgoing::remove);
+        }
+        effects.outgoing.forEach(
+                (node, requests) ->
+                        chunk.nodes().link(node).send(chunk::capability, requests, this));
         if (finished) {
             chunk.ticker().remove(this);
         }

@@ -25,6 +25,7 @@ import org.keelfs.client.quorum.MemoryCluster;
 import org.keelfs.client.quorum.MemoryNode;
 import org.keelfs.client.quorum.MemoryNode.Mood;
 import org.keelfs.client.quorum.QuorumConfig;
+import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SectorRun;
@@ -47,7 +48,8 @@ class DoubtAndDamageTest {
 
     private BufferedFileData mount(int chunkBytes, long timeoutMs, long epochSectorsMax) {
         return mounts.mount(
-                new QuorumConfig(chunkBytes / SECTOR, 400, 200, timeoutMs, epochSectorsMax),
+                new QuorumConfig(
+                        chunkBytes / SECTOR, 400, 200, timeoutMs, epochSectorsMax, RelayMode.OFF),
                 new DataConfig(chunkBytes, 32 << 20, 8 << 20, 5_000, 2 << 20, timeoutMs));
     }
 

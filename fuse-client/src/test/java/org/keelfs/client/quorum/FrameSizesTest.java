@@ -111,7 +111,11 @@ class FrameSizesTest {
                         failures.add(why);
                     }
                 };
-        new NodeLink(new NodeId(1), new ScatteredNode(), QuorumConfig.of(1 << 20, 1_000))
+        new NodeLink(
+                        new NodeId(1),
+                        ScatteredNode::new,
+                        QuorumConfig.of(1 << 20, 1_000),
+                        (_, _, _) -> {})
                 .send(_ -> capability, requests, sink);
         assertEquals(List.of(), failures);
         assertEquals(requests.size(), answered.stream().mapToInt(Integer::intValue).sum());

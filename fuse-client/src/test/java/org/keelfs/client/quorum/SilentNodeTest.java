@@ -93,7 +93,11 @@ class SilentNodeTest {
     void fewBytesWaitForANodeBehindANarrowLine() {
         var runs = new BufferPool("runs", 64 << 20);
         var link =
-                new NodeLink(new NodeId(1), new SilentNode(), new QuorumConfig(256, 0, 0, 1_000));
+                new NodeLink(
+                        new NodeId(1),
+                        SilentNode::new,
+                        new QuorumConfig(256, 0, 0, 1_000),
+                        (_, _, _) -> {});
         for (int i = 0; i < 20; i++) {
             PayloadBuffer bytes = runs.allocate(256 * Payload.STORED_SECTOR_BYTES);
             var write =
@@ -113,7 +117,12 @@ class SilentNodeTest {
 
     @Test
     void bytesDoNotWaitForIt() {
-        var link = new NodeLink(new NodeId(1), new SilentNode(), QuorumConfig.of(1 << 20, 1_000));
+        var link =
+                new NodeLink(
+                        new NodeId(1),
+                        SilentNode::new,
+                        QuorumConfig.of(1 << 20, 1_000),
+                        (_, _, _) -> {});
         write(link);
         assertTrue(pool.bytesInUse() > 0, "at first it may only be slow");
         int sent = calls.size();

@@ -31,8 +31,7 @@ class YieldTest {
     private static final InodeId FILE = new InodeId(7);
     private static final Want CHANGE = Want.of(FILE, 0, Use.CHANGE);
     private static final SectorRun RUN = new SectorRun(0, 1);
-    private static final QuorumConfig CONFIG =
-            new QuorumConfig(16, 400, 200, 10_000, QuorumConfig.EPOCH_SECTORS_MAX);
+    private static final QuorumConfig CONFIG = new QuorumConfig(16, 400, 200, 10_000);
 
     private final MemoryCluster cluster = new MemoryCluster(5);
     private final ChunkIo mount = cluster.mount(CONFIG);

@@ -14,12 +14,11 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.report.PeopleReport;
+import org.keelfs.rpc.ForwardingRequest;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
-import org.keelfs.rpc.RpcPeer;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
-import org.keelfs.security.tls.Role;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
@@ -73,6 +72,7 @@ public final class AuditedCalls {
                     RpcMethod.REGISTER_NODE,
                     RpcMethod.HEARTBEAT,
                     RpcMethod.CHUNK_REPORT,
+                    RpcMethod.LOCATE_NODE,
                     RpcMethod.CERTIFICATES,
                     RpcMethod.RECORD_CERTIFICATES,
                     RpcMethod.ADD_MEMBER,
@@ -121,8 +121,7 @@ public final class AuditedCalls {
         };
     }
 
-    private final class WatchedCall implements RpcRequest {
-        private final RpcRequest rpc;
+    private final class WatchedCall extends ForwardingRequest {
         private volatile @Nullable Message request;
 
         /**
@@ -132,13 +131,13 @@ public final class AuditedCalls {
         private @Nullable Session asker;
 
         WatchedCall(RpcRequest rpc) {
-            this.rpc = rpc;
+            super(rpc);
         }
 
         /** A report is queued before its call is: the call may end the session. */
         @Override
         public <M extends MessageLite> M decode(Parser<M> parser) {
-            M decoded = rpc.decode(parser);
+            M decoded = super.decode(parser);
             request = (Message) decoded;
             switch (decoded) {
                 case LayoutRequest r -> findAsker(r.getSession());
@@ -176,7 +175,7 @@ public final class AuditedCalls {
             } else {
                 note((Message) body, "");
             }
-            rpc.reply(body, payload);
+            super.reply(body, payload);
         }
 
         /** The caller repeats a call that found the server busy. */
@@ -185,7 +184,7 @@ public final class AuditedCalls {
             if (status == RpcStatus.REFUSED || status == RpcStatus.FAILED) {
                 note(null, message);
             }
-            rpc.fail(status, message);
+            super.fail(status, message);
         }
 
         /**
@@ -227,51 +226,6 @@ public final class AuditedCalls {
             } else {
                 log.add(callerName(), event);
             }
-        }
-
-        @Override
-        public RpcMethod method() {
-            return rpc.method();
-        }
-
-        @Override
-        public void reserve(long heapBytes) {
-            rpc.reserve(heapBytes);
-        }
-
-        @Override
-        public PayloadBuffer payload() {
-            return rpc.payload();
-        }
-
-        @Override
-        public RpcPeer peer() {
-            return rpc.peer();
-        }
-
-        @Override
-        public String callerName() {
-            return rpc.callerName();
-        }
-
-        @Override
-        public Role role() {
-            return rpc.role();
-        }
-
-        @Override
-        public long deadlineNs() {
-            return rpc.deadlineNs();
-        }
-
-        @Override
-        public boolean isCancelled() {
-            return rpc.isCancelled();
-        }
-
-        @Override
-        public void tellProgress() {
-            rpc.tellProgress();
         }
     }
 }

@@ -42,6 +42,8 @@ import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeReply;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
+import org.keelfs.wire.proto.RelayProto.LocateNodeReply;
+import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -86,6 +88,7 @@ public final class NodeService {
         routes.add(RpcMethod.REGISTER_NODE, RegisterNodeRequest.parser(), this::register);
         routes.add(RpcMethod.HEARTBEAT, HeartbeatRequest.parser(), this::heartbeat);
         routes.add(RpcMethod.CHUNK_REPORT, ChunkReportRequest.parser(), this::chunkReport);
+        routes.add(RpcMethod.LOCATE_NODE, LocateNodeRequest.parser(), this::locate);
     }
 
     private void register(RpcRequest rpc, RegisterNodeRequest request) {
@@ -297,5 +300,20 @@ public final class NodeService {
                 garbage.onReport(id, request.getChunksList())
                         .thenApply(
                                 drops -> ChunkReportReply.newBuilder().addAllDrops(drops).build()));
+    }
+
+    private void locate(RpcRequest rpc, LocateNodeRequest request) {
+        NodeTable.Node node =
+                request.getNode() > 0 ? nodes.node(new NodeId(request.getNode())) : null;
+        if (node == null || node.row().gone()) {
+            throw new RpcException(RpcStatus.REFUSED, "there is no node " + request.getNode());
+        }
+        NodeRow row = node.row();
+        rpc.reply(
+                LocateNodeReply.newBuilder()
+                        .setName(row.name())
+                        .setHost(row.host())
+                        .setPort(row.port())
+                        .build());
     }
 }

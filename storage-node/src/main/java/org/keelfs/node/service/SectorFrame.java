@@ -37,6 +37,7 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     private final SectorAnswer[] answers;
     private final List<LocatedRead> reads = new ArrayList<>(0);
     private final BitSet salvaged = new BitSet(0);
+    private final long arrivedNs = System.nanoTime();
     private long family;
     private long position;
     private int readBytes;
@@ -125,9 +126,10 @@ final class SectorFrame implements ReplicaEffects<Integer> {
             var reply = RegisterCodec.encodeReplies(Arrays.asList(answers));
             boolean crowded = commit.isCrowded() || pool.bytesInUse() > pool.budgetBytes() / 2;
             request.reply(
-                    crowded
-                            ? reply.message().toBuilder().setCrowded(true).build()
-                            : reply.message(),
+                    reply.message().toBuilder()
+                            .setCrowded(crowded)
+                            .setHeldUs(microsSince(arrivedNs))
+                            .build(),
                     reply.payload());
         } catch (BudgetExceededException e) {
             request.fail(RpcStatus.BUSY, String.valueOf(e.getMessage()));
@@ -144,5 +146,10 @@ final class SectorFrame implements ReplicaEffects<Integer> {
     void abandon(RpcStatus status, String message) {
         reads.forEach(LocatedRead::release);
         request.fail(status, message);
+    }
+
+    /** For the field {@code held_us} of a reply. */
+    static int microsSince(long beganNs) {
+        return Math.clamp((System.nanoTime() - beganNs) / 1_000, 0, Integer.MAX_VALUE);
     }
 }

@@ -10,6 +10,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BufferPool;
+import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.Timestamp;
@@ -33,6 +34,7 @@ import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.Capability;
+import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.NodeProto.SignedCapability;
 import org.slf4j.Logger;
@@ -62,6 +64,7 @@ public final class SectorService {
     private final Consumer<Throwable> onFatal;
     private final ReplicaRegister<Integer> register;
     private final CopyOnWrite copier;
+    private final ParkedBytes parked = new ParkedBytes();
     private volatile int node;
 
     /**
@@ -96,9 +99,33 @@ public final class SectorService {
         node = nodeNumber;
     }
 
+    /** The pushed runs that frames may name. */
+    public ParkedBytes parked() {
+        return parked;
+    }
+
     /** Takes a frame, on its connection's event loop. */
     public void onSectors(RpcRequest request) {
         var batch = request.decode(SectorBatchRequest.parser());
+        if (batch.getPushed().isEmpty()) {
+            onBatch(request, batch);
+            return;
+        }
+        PayloadBuffer pushed = parked.take(request.peer().subject(), batch.getPushed());
+        if (pushed == null) {
+            request.reply(SectorBatchReply.newBuilder().setNoBytes(true).build());
+            return;
+        }
+        var joined = new PushedRequest(request, pushed);
+        try {
+            onBatch(joined, batch);
+        } catch (RuntimeException e) {
+            joined.release();
+            throw e;
+        }
+    }
+
+    private void onBatch(RpcRequest request, SectorBatchRequest batch) {
         var payload = request.payload();
         if (!store.commit().hasRoom(payload.length())) {
             request.fail(RpcStatus.BUSY, "too many bytes wait for the disk");

@@ -1,0 +1,75 @@
+package org.keelfs.client.quorum;
+
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A lower bound of the rate at which this client can send. A state machine; {@link WriteRelay}
+ * guards it.
+ *
+ * <p>A flight is a series of frames that overlap in time. All its bytes crossed the line between
+ * the first departure and the last arrival. So slow disks and busy processors can only lower a
+ * sample, and the best recent sample is the estimate, as in BBR (Cardwell et al., 2016).
+ */
+final class LineRate {
+    /** Token buckets let shorter flights pass at any rate. */
+    private static final int SAMPLE_BYTES_MIN = 1 << 20;
+
+    /** A flight of this duration counts whatever its bytes are. */
+    private static final long SAMPLE_NS_MIN = 100_000_000;
+
+    private static final long FLIGHT_NS_MAX = 1_000_000_000L;
+
+    /** A sample counts for one to two such periods of sending. An idle line forgets nothing. */
+    private static final long PERIOD_NS = 5_000_000_000L;
+
+    private long firstNs;
+    private long lastNs;
+    private long flightBytes;
+    private long periodNs;
+    private double best;
+    private double bestBefore;
+
+    /** Frames that left before this time are not counted. Null: all are. */
+    private @Nullable Long sinceNs;
+
+    /** Bytes a second, or 0 before the first sample. */
+    double bytesPerSecond() {
+        return Math.max(best, bestBefore);
+    }
+
+    /**
+     * @param arrivedNs when the node had the frame, at the latest
+     */
+    void onDelivered(int bytes, long sentNs, long arrivedNs) {
+        if (sinceNs != null && sentNs - sinceNs < 0) {
+            return;
+        }
+        if (flightBytes == 0 || sentNs - lastNs > 0 || lastNs - firstNs > FLIGHT_NS_MAX) {
+            endFlight();
+            firstNs = sentNs;
+            lastNs = sentNs;
+        }
+        firstNs = Math.min(firstNs, sentNs);
+        lastNs = Math.max(lastNs, arrivedNs);
+        flightBytes += bytes;
+        if (flightBytes >= SAMPLE_BYTES_MIN || lastNs - firstNs >= SAMPLE_NS_MIN) {
+            best = Math.max(best, flightBytes * 1e9 / Math.max(1, lastNs - firstNs));
+        }
+    }
+
+    /** The next flight has only frames that leave from now on. */
+    void beginFlight(long nowNs) {
+        endFlight();
+        sinceNs = nowNs;
+    }
+
+    private void endFlight() {
+        periodNs += flightBytes == 0 ? 0 : lastNs - firstNs;
+        flightBytes = 0;
+        if (periodNs > PERIOD_NS && best > 0) {
+            bestBefore = best;
+            best = 0;
+            periodNs = 0;
+        }
+    }
+}

@@ -1,0 +1,66 @@
+package org.keelfs.client.quorum;
+
+import com.google.protobuf.ByteString;
+import java.util.List;
+import java.util.Objects;
+import java.util.SequencedMap;
+import java.util.function.Function;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.model.NodeId;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
+import org.keelfs.wire.proto.RelayProto.PushRequest;
+
+/**
+ * A write on its way to the replicas that share a relay. Holds one count of its bytes for each of
+ * them.
+ *
+ * @param hash SHA-256 of the bytes
+ */
+record RelayedRun(
+        Function<NodeId, SignedCapability> capabilities,
+        RegisterRequest.Write write,
+        ByteString hash,
+        SequencedMap<NodeId, NodeLink> links,
+        AnswerSink sink) {
+    List<NodeId> replicas() {
+        return List.copyOf(links.keySet());
+    }
+
+    NodeLink link(NodeId node) {
+        return Objects.requireNonNull(links.get(node));
+    }
+
+    /** Sends the write with its bytes. */
+    void sendDirect(NodeId node) {
+        link(node).send(capabilities, List.of(write), sink);
+    }
+
+    PayloadBuffer bytes() {
+        return (PayloadBuffer) Objects.requireNonNull(write.payload());
+    }
+
+    PushRequest push(NodeId relay) {
+        var push = PushRequest.newBuilder().setCapability(capabilities.apply(relay));
+        for (NodeId node : links.keySet()) {
+            if (!node.equals(relay)) {
+                push.addTargetsBuilder()
+                        .setNode(node.value())
+                        .setCapability(capabilities.apply(node));
+            }
+        }
+        return push.build();
+    }
+
+    /** The usual frame of this write, with the hash in the place of the bytes. */
+    SectorBatchRequest frame(NodeId node) {
+        var encoded =
+                RegisterCodec.encodeRequests(
+                        List.of(capabilities.apply(node)),
+                        List.of(new RegisterCodec.Operation(0, write)));
+        encoded.payload().forEach(PayloadBuffer::release);
+        return encoded.message().toBuilder().setPushed(hash).build();
+    }
+}

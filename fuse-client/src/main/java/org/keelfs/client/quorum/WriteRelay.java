@@ -1,0 +1,282 @@
+package org.keelfs.client.quorum;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.ArrayDeque;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Futures;
+import org.keelfs.base.ThrottledLog;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.model.NodeId;
+import org.keelfs.register.RegisterRequest;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.wire.GarbledFrameException;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.RegisterCodec;
+import org.keelfs.wire.SectorAnswer;
+import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
+import org.keelfs.wire.proto.NodeProto.SignedCapability;
+import org.keelfs.wire.proto.RelayProto.PushReply;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends the bytes of large writes once, to a replica that passes them on (DESIGN, "Relayed
+ * writes"). Each replica then gets the WRITE with the hash of the bytes, and answers it. After any
+ * failure the same WRITE goes direct (R6). So a round sees no difference. Thread-safe; never
+ * blocks.
+ */
+public final class WriteRelay {
+    private static final Logger LOG = LoggerFactory.getLogger(WriteRelay.class);
+
+    /** Bytes of pushes in flight: 1 Gbit/s for 80 ms. A node parks up to 16 MiB for one client. */
+    private static final int WINDOW_BYTES = 10 << 20;
+
+    /** A node that has failed as a relay or as a target gets its bytes direct for this long. */
+    private static final int SHUNNED_S = 30;
+
+    private final ThrottledLog log = new ThrottledLog(LOG::warn);
+    private final NodeConnections nodes;
+    private final QuorumConfig config;
+    private final LongAdder relayedBytes = new LongAdder();
+    private final LongAdder resentBytes = new LongAdder();
+    private final Map<NodeId, Long> shunnedNs = new ConcurrentHashMap<>();
+
+    @GuardedBy("this")
+    private final LineRate rate = new LineRate();
+
+    @GuardedBy("this")
+    private final RelayPolicy policy;
+
+    @GuardedBy("this")
+    private final ArrayDeque<RelayedRun> waiting = new ArrayDeque<>();
+
+    @GuardedBy("this")
+    private int pushedBytes;
+
+    @GuardedBy("this")
+    private int turn;
+
+    private record NextPush(RelayedRun run, NodeId relay, long deadlineMs) {}
+
+    WriteRelay(NodeConnections nodes, QuorumConfig config) {
+        this.nodes = nodes;
+        this.config = config;
+        this.policy = new RelayPolicy(config.relay(), rate);
+    }
+
+    /** Bytes that replicas have got from a relay. */
+    public long relayedBytes() {
+        return relayedBytes.sum();
+    }
+
+    /** Bytes that were pushed, and then sent direct. */
+    public long resentBytes() {
+        return resentBytes.sum();
+    }
+
+    /** Runs of 1 MiB in flight that keep the relays busy; 0 while nothing is relayed. */
+    synchronized int window() {
+        return pushedBytes == 0 ? 0 : WINDOW_BYTES >> 20;
+    }
+
+    /**
+     * A frame with this many bytes was answered just now.
+     *
+     * @param heldUs the time that it spent at its node
+     */
+    synchronized void onDelivered(int bytes, long sentNs, int heldUs) {
+        long arrivedNs = System.nanoTime() - Math.max(0, heldUs) * 1_000L;
+        // A node with a wrong clock says nothing about the line.
+        if (arrivedNs - sentNs > 0) {
+            rate.onDelivered(bytes, sentNs, arrivedNs);
+        }
+    }
+
+    /**
+     * Relays a write if that is worth it. Hashes its bytes on this thread.
+     *
+     * @param to the replicas, with one count of the bytes for each
+     * @return the replicas that get the write from here; their counts are taken over
+     */
+    List<NodeId> offer(
+            Function<NodeId, SignedCapability> capabilities,
+            RegisterRequest.Write write,
+            Collection<NodeId> to,
+            AnswerSink sink) {
+        if (!(write.payload() instanceof PayloadBuffer bytes)
+                || bytes.length() < MessageLimits.PUSH_BYTES_MIN) {
+            return List.of();
+        }
+        List<NodeId> replicas = to.stream().filter(this::takesPart).toList();
+        if (replicas.size() < 2 || !isWorthIt(replicas, bytes.length())) {
+            return List.of();
+        }
+        var links = new LinkedHashMap<NodeId, NodeLink>();
+        replicas.forEach(node -> links.put(node, nodes.link(node)));
+        var run = new RelayedRun(capabilities, write, Sha256.of(bytes.bytes()), links, sink);
+        synchronized (this) {
+            waiting.add(run);
+        }
+        pushWaiting();
+        return replicas;
+    }
+
+    private boolean takesPart(NodeId node) {
+        boolean shunned =
+                shunnedNs.get(node) instanceof Long sinceNs
+                        && System.nanoTime() - sinceNs < TimeUnit.SECONDS.toNanos(SHUNNED_S);
+        return !shunned && !nodes.isOnThisHost(node) && !nodes.isSilent(node);
+    }
+
+    private boolean isWorthIt(List<NodeId> replicas, int bytes) {
+        boolean busy = replicas.stream().anyMatch(node -> nodes.link(node).hasLargeFrames());
+        synchronized (this) {
+            return policy.relays(
+                    (replicas.size() - 1L) * bytes, busy || pushedBytes > 0, System.nanoTime());
+        }
+    }
+
+    private void pushWaiting() {
+        for (NextPush next = next(); next != null; next = next()) {
+            push(next);
+        }
+    }
+
+    /** The relay changes with each run, so the nodes' lines share the work. */
+    private synchronized @Nullable NextPush next() {
+        if (waiting.isEmpty() || pushedBytes >= WINDOW_BYTES) {
+            return null;
+        }
+        RelayedRun run = waiting.remove();
+        pushedBytes += run.bytes().length();
+        return new NextPush(
+                run,
+                run.replicas().get(Math.floorMod(turn++, run.replicas().size())),
+                policy.deadlineMs(pushedBytes));
+    }
+
+    private void push(NextPush next) {
+        RelayedRun run = next.run;
+        int bytes = run.bytes().length();
+        if (!run.replicas().stream().allMatch(this::takesPart)) {
+            // A node has failed while the run waited.
+            onPushEnded(bytes);
+            run.replicas().forEach(run::sendDirect);
+            return;
+        }
+        long sentNs = System.nanoTime();
+        var call =
+                run.link(next.relay)
+                        .pushes()
+                        .call(
+                                RpcMethod.PUSH,
+                                run.push(next.relay),
+                                List.of(run.bytes().retain()),
+                                RelayPolicy.PUSH_MS);
+        var _ =
+                call.thenApply(WriteRelay::decodePush)
+                        .orTimeout(next.deadlineMs, TimeUnit.MILLISECONDS)
+                        .whenComplete(
+                                (reply, thrown) -> {
+                                    onPushEnded(bytes);
+                                    if (thrown == null) {
+                                        onDelivered(bytes, sentNs, reply.getHeldUs());
+                                        onPushed(next, reply.getReachedList());
+                                    } else {
+                                        call.cancel(false);
+                                        shun(
+                                                next.relay,
+                                                Futures.cause(thrown) instanceof RpcException e
+                                                        ? String.valueOf(e.getMessage())
+                                                        : "it relays too slowly");
+                                        run.replicas().forEach(node -> resend(run, node));
+                                    }
+                                    pushWaiting();
+                                });
+    }
+
+    private synchronized void onPushEnded(int bytes) {
+        pushedBytes -= bytes;
+    }
+
+    private static PushReply decodePush(RpcReply reply) {
+        try {
+            return reply.decode(PushReply.parser());
+        } finally {
+            reply.release();
+        }
+    }
+
+    private void onPushed(NextPush push, List<Integer> reached) {
+        for (NodeId node : push.run.replicas()) {
+            if (node.equals(push.relay) || reached.contains(node.value())) {
+                sendHash(push, node);
+            } else {
+                shun(node, push.relay + " could not pass bytes on to it");
+                resend(push.run, node);
+            }
+        }
+    }
+
+    private void sendHash(NextPush push, NodeId node) {
+        RelayedRun run = push.run;
+        var _ =
+                run.link(node)
+                        .client()
+                        .call(RpcMethod.SECTORS, run.frame(node), config.attemptMs())
+                        .thenApply(reply -> answerOf(reply, push.relay))
+                        .whenComplete(
+                                (answer, _) -> {
+                                    if (answer == null) {
+                                        resend(run, node);
+                                        return;
+                                    }
+                                    relayedBytes.add(
+                                            node.equals(push.relay) ? 0 : run.bytes().length());
+                                    run.bytes().release();
+                                    run.sink()
+                                            .onAnswer(
+                                                    node, run.write(), answer, PayloadBuffer.EMPTY);
+                                });
+    }
+
+    /** Null: the node has not done the write. */
+    private @Nullable SectorAnswer answerOf(RpcReply reply, NodeId relay) {
+        try {
+            SectorBatchReply batch = reply.decode(SectorBatchReply.parser());
+            if (batch.getNoBytes()) {
+                shun(relay, "bytes that it has relayed did not arrive unchanged");
+                return null;
+            }
+            return RegisterCodec.decodeReplies(batch, PayloadBuffer.EMPTY, 1).getFirst();
+        } catch (GarbledFrameException _) {
+            return null;
+        } finally {
+            reply.release();
+        }
+    }
+
+    private void shun(NodeId node, String why) {
+        shunnedNs.put(node, System.nanoTime());
+        log.say(
+                node,
+                "%s gets large writes direct for %d s: %s"
+                        .formatted(nodes.describe(List.of(node)), SHUNNED_S, why));
+    }
+
+    private void resend(RelayedRun run, NodeId node) {
+        resentBytes.add(run.bytes().length());
+        run.sendDirect(node);
+    }
+}

@@ -1,0 +1,93 @@
+package org.keelfs.client.quorum;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The choice of {@code auto}, on lines that deliver frames of 1 MiB one after the other. */
+final class RelayPolicyTest {
+    private static final int MIB = 1 << 20;
+
+    private final LineRate rate = new LineRate();
+    private final RelayPolicy policy = new RelayPolicy(RelayMode.AUTO, rate);
+    private long nowNs;
+
+    /** Four frames are in flight. */
+    private void send(int frames, double megabitsPerSecond) {
+        long frameNs = (long) (MIB * 8e3 / megabitsPerSecond);
+        long beganNs = nowNs;
+        for (int i = 0; i < frames; i++) {
+            nowNs += frameNs;
+            rate.onDelivered(MIB, Math.max(beganNs, nowNs - 4 * frameNs), nowNs);
+        }
+        nowNs++;
+    }
+
+    private boolean relays() {
+        return policy.relays(2 * MIB, true, nowNs);
+    }
+
+    private long directRuns(int runs) {
+        return IntStream.range(0, runs).filter(_ -> !relays()).count();
+    }
+
+    @Test
+    void theFirstAnswerDecides() {
+        assertFalse(relays());
+        send(1, 200);
+        assertEquals(0, directRuns(2 * RelayPolicy.CYCLE_RUNS));
+    }
+
+    @Test
+    void theEstimateIsCloseBelowTheRate() {
+        send(1_000, 200);
+        assertTrue(
+                rate.bytesPerSecond() <= 25.001e6 && rate.bytesPerSecond() > 20e6,
+                () -> rate.bytesPerSecond() + " B/s");
+    }
+
+    @Test
+    void aBurstOfATokenBucketIsNoFastLine() {
+        rate.onDelivered(128 << 10, -2_000_000, -1_900_000);
+        send(4, 200);
+        assertTrue(relays());
+    }
+
+    @Test
+    void aFastLineOutlastsBusyMomentsButNotASlowerLine() {
+        send(1, 10_000);
+        send(100, 500);
+        assertFalse(relays());
+        send(400, 200);
+        assertTrue(relays());
+    }
+
+    @Test
+    void aSingleRunIsRelayedOnlyOnANarrowLine() {
+        send(4, 1_000);
+        assertFalse(policy.relays(2 * MIB, false, nowNs));
+        send(30, 10);
+        assertTrue(policy.relays(2 * MIB, false, nowNs));
+    }
+
+    @Test
+    void aTrialOfDirectRunsFindsAFastLine() {
+        send(20, 1_000);
+        assertEquals(RelayPolicy.TRIAL_RUNS, directRuns(RelayPolicy.CYCLE_RUNS));
+        // A frame from before the trial must not stretch its flight.
+        rate.onDelivered(MIB, nowNs - 500_000_000, nowNs + 5_000_000);
+        send(3 * RelayPolicy.TRIAL_RUNS, 3_000);
+        assertFalse(relays());
+    }
+
+    @Test
+    void aPushOnANarrowLineGetsTheTimeOfItsBytes() {
+        send(4, 2);
+        assertTrue(policy.deadlineMs(2 * MIB) > 2 * 4_200);
+        send(4, 1_000);
+        assertTrue(policy.deadlineMs(10 * MIB) < 4_000);
+    }
+}

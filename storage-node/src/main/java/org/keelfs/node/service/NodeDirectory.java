@@ -1,0 +1,88 @@
+package org.keelfs.node.service;
+
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.rpc.RpcCaller;
+import org.keelfs.rpc.RpcClient;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.RelayProto.LocateNodeReply;
+import org.keelfs.wire.proto.RelayProto.LocateNodeRequest;
+
+/**
+ * Connections to the other nodes, for a relay. The addresses come from the metadata server, so no
+ * client can point a node at a host of its choice. Thread-safe; never blocks.
+ */
+public final class NodeDirectory {
+    /** A node that does not answer may have moved. The server is asked at most this often. */
+    private static final long ASK_AGAIN_NS = 1_000_000_000L;
+
+    private final RpcCaller server;
+    private final Function<LocateNodeReply, RpcClient> connect;
+
+    /** The keys are members of signed replica sets. */
+    private final Map<Integer, Located> known = new ConcurrentHashMap<>();
+
+    private record NodeClient(LocateNodeReply address, RpcClient client) {}
+
+    /**
+     * @param found null as its result: the server has never told the address
+     */
+    private record Located(CompletableFuture<@Nullable NodeClient> found, long askedNs) {
+        boolean isDoubtful() {
+            return found.isDone()
+                    && !(found.join() instanceof NodeClient node && node.client.isConnected())
+                    && System.nanoTime() - askedNs > ASK_AGAIN_NS;
+        }
+    }
+
+    /**
+     * @param connect makes a client that connects with its first call
+     */
+    public NodeDirectory(RpcCaller server, Function<LocateNodeReply, RpcClient> connect) {
+        this.server = server;
+        this.connect = connect;
+    }
+
+    /** The client of a node. The result is null when its address is not known. */
+    CompletableFuture<@Nullable RpcClient> to(int node) {
+        return known.compute(
+                        node,
+                        (_, was) ->
+                                was == null || was.isDoubtful()
+                                        ? locate(node, was == null ? null : was.found.join())
+                                        : was)
+                .found
+                .<@Nullable RpcClient>thenApply(found -> found == null ? null : found.client);
+    }
+
+    /** The last address stays while the server is silent. */
+    private Located locate(int node, @Nullable NodeClient last) {
+        var request = LocateNodeRequest.newBuilder().setNode(node).build();
+        var found =
+                server.call(RpcMethod.LOCATE_NODE, request, MessageLimits.FORWARD_MS / 2)
+                        .<@Nullable NodeClient>thenApply(reply -> clientOf(reply, last))
+                        .exceptionally(_ -> last);
+        return new Located(found, System.nanoTime());
+    }
+
+    private NodeClient clientOf(RpcReply reply, @Nullable NodeClient last) {
+        LocateNodeReply address;
+        try {
+            address = reply.decode(LocateNodeReply.parser());
+        } finally {
+            reply.release();
+        }
+        if (last != null) {
+            if (last.address.equals(address)) {
+                return last;
+            }
+            last.client.close();
+        }
+        return new NodeClient(address, connect.apply(address));
+    }
+}

@@ -1,0 +1,106 @@
+package org.keelfs.node.service;
+
+import com.google.protobuf.ByteString;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.base.FairBudget;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.crypto.Sha256;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcStatus;
+
+/**
+ * Pushed runs that wait for their WRITE. A run is kept under its client and under the SHA-256 that
+ * this node has computed. So a WRITE gets exactly the bytes that its sender has named, whichever
+ * node brought them. Thread-safe.
+ */
+public final class ParkedBytes {
+    /** One client gets half of this, which is more than its pushes in flight. */
+    public static final long BYTES_MAX = 32 << 20;
+
+    /** A WRITE follows its push after a round trip. On a narrow line it may queue for seconds. */
+    private static final long KEPT_MS = 30_000;
+
+    private final FairBudget budget = new FairBudget(BYTES_MAX);
+    private final Map<RunName, ParkedRun> runs = new ConcurrentHashMap<>();
+    private final long keptMs;
+
+    private record RunName(ByteString subject, ByteString hash) {}
+
+    /**
+     * @param taken completes when a WRITE takes the bytes, which ends their timer
+     */
+    private record ParkedRun(PayloadBuffer bytes, CompletableFuture<Boolean> taken) {}
+
+    public ParkedBytes() {
+        this(KEPT_MS);
+    }
+
+    ParkedBytes(long keptMs) {
+        this.keptMs = keptMs;
+    }
+
+    /**
+     * Hashes the bytes on the executor, and keeps them.
+     *
+     * @param subject of the client's certificate
+     * @return completes when a WRITE can find the bytes
+     * @throws RpcException BUSY when the client's share is used up
+     */
+    CompletableFuture<Void> park(ByteString subject, PayloadBuffer bytes, Executor hashers) {
+        if (!budget.take(subject, bytes.length())) {
+            throw new RpcException(RpcStatus.BUSY, "too many pushed bytes wait for their writes");
+        }
+        bytes.retain();
+        try {
+            return CompletableFuture.runAsync(
+                    () -> keep(new RunName(subject, Sha256.of(bytes.bytes())), bytes), hashers);
+        } catch (RejectedExecutionException e) {
+            free(subject, bytes);
+            throw new RpcException(RpcStatus.BUSY, "the node stops");
+        }
+    }
+
+    private void keep(RunName name, PayloadBuffer bytes) {
+        var run = new ParkedRun(bytes, new CompletableFuture<>());
+        if (runs.putIfAbsent(name, run) != null) {
+            free(name.subject, bytes);
+            return;
+        }
+        var _ =
+                run.taken
+                        .completeOnTimeout(false, keptMs, TimeUnit.MILLISECONDS)
+                        .thenRun(
+                                () -> {
+                                    if (runs.remove(name, run)) {
+                                        free(name.subject, bytes);
+                                    }
+                                });
+    }
+
+    /** Takes out the bytes of this hash, with their count. Null: the client has pushed none. */
+    @Nullable PayloadBuffer take(ByteString subject, ByteString hash) {
+        ParkedRun run = runs.remove(new RunName(subject, hash));
+        if (run == null) {
+            return null;
+        }
+        run.taken.complete(true);
+        budget.giveBack(subject, run.bytes.length());
+        return run.bytes;
+    }
+
+    private void free(ByteString subject, PayloadBuffer bytes) {
+        budget.giveBack(subject, bytes.length());
+        bytes.release();
+    }
+
+    /** Memory of the runs that wait. */
+    public long bytes() {
+        return budget.total();
+    }
+}

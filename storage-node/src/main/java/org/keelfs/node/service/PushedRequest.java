@@ -1,0 +1,45 @@
+package org.keelfs.node.service;
+
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.rpc.ForwardingRequest;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+
+/** A frame of operations whose payload came by PUSH. The answer releases that payload. */
+final class PushedRequest extends ForwardingRequest {
+    private final PayloadBuffer pushed;
+    private final AtomicBoolean answered = new AtomicBoolean();
+
+    /** Takes over one count of the payload. */
+    PushedRequest(RpcRequest request, PayloadBuffer pushed) {
+        super(request);
+        this.pushed = pushed;
+    }
+
+    @Override
+    public PayloadBuffer payload() {
+        return pushed;
+    }
+
+    @Override
+    public void reply(MessageLite body, List<PayloadBuffer> payload) {
+        release();
+        super.reply(body, payload);
+    }
+
+    @Override
+    public void fail(RpcStatus status, String message) {
+        release();
+        super.fail(status, message);
+    }
+
+    /** Releases the payload, once. */
+    void release() {
+        if (!answered.getAndSet(true)) {
+            pushed.release();
+        }
+    }
+}
