@@ -67,20 +67,30 @@ final class BenchCluster implements AutoCloseable {
         this.timeout = Duration.ofSeconds(120 + sizeMib / 4);
         this.memory = Stream.generate(() -> ByteBuffer.allocateDirect(MIB)).limit(sizeMib).toList();
         this.cluster =
-                Cluster.builder()
-                        .nodes(NODES)
-                        .setting("heartbeat-ms", "500")
-                        .setting("heal-after-ms", "4000")
-                        .prepare(work.resolve("cluster"));
-        // The JVMs run as those of a user: without assertions, and with all compilers.
-        cluster.environment().put(JVM_FLAGS, usualFlags());
-        cluster.up();
+                start(
+                        Cluster.builder()
+                                .nodes(NODES)
+                                .setting("heartbeat-ms", "500")
+                                .setting("heal-after-ms", "4000"),
+                        work);
         this.admin =
                 new AdminConnection(ConfigFile.load(cluster.config("admin"), AdminConfig.class));
         keelfs("heal pause");
     }
 
-    private String usualFlags() {
+    /**
+     * Starts a cluster whose JVMs run as those of a user: without assertions, and with all
+     * compilers.
+     */
+    static Cluster start(Cluster.Builder builder, Path work) {
+        Cluster cluster = builder.prepare(work.resolve("cluster"));
+        cluster.environment().put(JVM_FLAGS, usualFlags(work));
+        // After a failure, scripts/bench stops the processes.
+        cluster.up();
+        return cluster;
+    }
+
+    private static String usualFlags(Path work) {
         return "-Djava.io.tmpdir=" + work.resolve("tmp");
     }
 
@@ -113,9 +123,10 @@ final class BenchCluster implements AutoCloseable {
 
     FlameGraph profile(Action command) throws IOException {
         Path recording = work.resolve("profile.jfr");
-        cluster.environment().put(JVM_FLAGS, usualFlags() + " " + FlameGraph.jvmFlags(recording));
+        cluster.environment()
+                .put(JVM_FLAGS, usualFlags(work) + " " + FlameGraph.jvmFlags(recording));
         command.run();
-        cluster.environment().put(JVM_FLAGS, usualFlags());
+        cluster.environment().put(JVM_FLAGS, usualFlags(work));
         FlameGraph graph = FlameGraph.read(recording);
         Files.delete(recording);
         return graph;
@@ -151,16 +162,21 @@ final class BenchCluster implements AutoCloseable {
         long beganNs = System.nanoTime();
         try (var in = FileChannel.open(file)) {
             for (ByteBuffer piece : memory) {
-                piece.clear();
-                while (piece.hasRemaining()) {
-                    if (in.read(piece) < 0) {
-                        throw new IOException(file + " is too short");
-                    }
-                }
-                piece.flip();
+                var _ = readAll(in, piece);
             }
         }
         return secondsSince(beganNs);
+    }
+
+    /** Fills the whole buffer, and returns it for reading. */
+    static ByteBuffer readAll(FileChannel in, ByteBuffer piece) throws IOException {
+        piece.clear();
+        while (piece.hasRemaining()) {
+            if (in.read(piece) < 0) {
+                throw new IOException("the file is too short");
+            }
+        }
+        return piece.flip();
     }
 
     private static long loopbackBytes() throws IOException {
@@ -302,7 +318,7 @@ final class BenchCluster implements AutoCloseable {
         return (Long.parseLong(fields[13]) + Long.parseLong(fields[14])) / TICKS_PER_SECOND;
     }
 
-    private static double secondsSince(long beganNs) {
+    static double secondsSince(long beganNs) {
         return (System.nanoTime() - beganNs) / 1e9;
     }
 

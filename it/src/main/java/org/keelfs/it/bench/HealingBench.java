@@ -54,15 +54,12 @@ public final class HealingBench {
     public static void main(String[] args) throws IOException {
         Path work = Path.of(args[0]);
         try (Cluster cluster =
-                Cluster.builder()
-                        .nodes(NODES)
-                        .setting("heartbeat-ms", "500")
-                        .setting("heal-after-ms", "4000")
-                        .prepare(work.resolve("cluster"))) {
-            // The JVMs run as those of a user: without assertions, and with all compilers.
-            cluster.environment()
-                    .put("KEELFS_JVM_FLAGS", "-Djava.io.tmpdir=" + work.resolve("tmp"));
-            cluster.up();
+                BenchCluster.start(
+                        Cluster.builder()
+                                .nodes(NODES)
+                                .setting("heartbeat-ms", "500")
+                                .setting("heal-after-ms", "4000"),
+                        work)) {
             try (var admin =
                     new AdminConnection(
                             ConfigFile.load(cluster.config("admin"), AdminConfig.class))) {

@@ -56,11 +56,7 @@ public final class SnapshotBench {
     public static void main(String[] args) throws IOException {
         Path work = Path.of(args[0]);
         int files = Integer.parseInt(args[1]);
-        try (Cluster cluster = Cluster.builder().mounts(2).prepare(work.resolve("cluster"))) {
-            // The JVMs run as those of a user: without assertions, and with all compilers.
-            cluster.environment()
-                    .put("KEELFS_JVM_FLAGS", "-Djava.io.tmpdir=" + work.resolve("tmp"));
-            cluster.up();
+        try (Cluster cluster = BenchCluster.start(Cluster.builder().mounts(2), work)) {
             try (ClientStack client = open(cluster, "snapshots")) {
                 var bench =
                         new SnapshotBench(cluster, client.snapshots(), Integer.parseInt(args[2]));

@@ -252,8 +252,8 @@ public final class FarNetwork implements AutoCloseable {
     }
 
     /**
-     * Chooses the congestion control of new TCP connections over the line, at both ends, until the
-     * next {@link #shape}.
+     * Chooses the congestion control of new TCP connections over the line, at both ends. A {@link
+     * #shape} that restarts the counters undoes this.
      *
      * @return false if the kernel does not have this algorithm
      */

@@ -3,6 +3,7 @@ package org.keelfs.it.bench;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -124,19 +125,36 @@ class BenchTableTest {
 
     @Test
     void anUnknownNameGetsOneLineWithAllNames() {
-        Path root = Path.of(System.getProperty("keelfs.root")).toAbsolutePath();
-        var result =
-                Shell.run(
-                        root,
-                        Map.of(),
-                        List.of(root.resolve("scripts/bench").toString(), "--only", "nothing"),
-                        Duration.ofMinutes(1));
         String names =
                 new BenchWorkloads(1, 1)
                         .lines().stream().map(BenchLine::name).collect(Collectors.joining(" "));
+        assertRefused(
+                "no line 'nothing'; --only takes: " + names + " cpu bytes-alone threads",
+                "--only nothing");
+    }
+
+    @Test
+    void theScriptKnowsTheLinesOfTheNetworkBench() {
+        String names =
+                NetworkLine.all().stream().map(NetworkLine::name).collect(Collectors.joining(" "));
+        assertRefused("no line 'write'; --only takes: " + names, "--network --only write");
+        assertRefused(
+                "--network takes only --only, --rounds, --seconds, --warm-up and --dir",
+                "--network --healing");
+    }
+
+    @Test
+    void aFileIsSizedByTheTimeThatItTakes() throws IOException {
+        assertEquals(40, NetworkWorkloads.mibFor(Duration.ofSeconds(2), mib -> mib / 20.0));
+        assertEquals(1, NetworkWorkloads.mibFor(Duration.ofSeconds(2), mib -> mib * 9.0));
+        assertEquals(256, NetworkWorkloads.mibFor(Duration.ofSeconds(2), mib -> mib / 1e6));
+    }
+
+    private static void assertRefused(String line, String arguments) {
+        Path root = Path.of(System.getProperty("keelfs.root")).toAbsolutePath();
+        var result =
+                Shell.bash(root, Map.of(), "scripts/bench " + arguments, Duration.ofMinutes(1));
         assertEquals(1, result.exitCode());
-        assertEquals(
-                "bench: no line 'nothing'; --only takes: " + names + " cpu bytes-alone threads\n",
-                result.errors());
+        assertEquals("bench: " + line + "\n", result.errors());
     }
 }

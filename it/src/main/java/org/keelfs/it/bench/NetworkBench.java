@@ -1,0 +1,175 @@
+package org.keelfs.it.bench;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import org.keelfs.it.bench.NetworkLine.MountVariant;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.FarNetwork;
+import org.keelfs.it.cluster.LineShape;
+
+/**
+ * Measures mounts behind slow and lossy lines, for {@code scripts/bench --network}: {@code
+ * NetworkBench DIR SECONDS,WARM_UP[,LINE...] ROUNDS}. Prints a table. All mounts share one far host
+ * and take turns. A mount stays for all lines, so its JVM needs one warm-up.
+ */
+public final class NetworkBench {
+    /**
+     * A mount with {@code relay=auto} relays on the first line, and writes direct on the second.
+     */
+    private static final List<LineShape> WARM_UP_LINES =
+            List.of(LineShape.rate(1000), LineShape.UNLIMITED);
+
+    private final Cluster cluster;
+    private final FarNetwork network;
+    private final NetworkWorkloads workloads;
+    private final Duration time;
+    private final int rounds;
+    private final Map<MountVariant, BenchTarget> mounts = new LinkedHashMap<>();
+
+    private NetworkBench(Cluster cluster, FarNetwork network, Duration time, int rounds) {
+        this.cluster = cluster;
+        this.network = network;
+        this.workloads = new NetworkWorkloads(network);
+        this.time = time;
+        this.rounds = rounds;
+    }
+
+    public static void main(String[] args) throws IOException {
+        List<String> options = List.of(args[1].split(",", -1));
+        Duration time = Duration.ofSeconds(Long.parseLong(options.get(0)));
+        Duration warmUp = Duration.ofSeconds(Long.parseLong(options.get(1)));
+        List<NetworkLine> lines =
+                NetworkLine.all().stream()
+                        .filter(line -> options.size() == 2 || options.contains(line.name()))
+                        .toList();
+        try (var network = FarNetwork.make();
+                Cluster cluster =
+                        BenchCluster.start(
+                                Cluster.builder().reachableFrom(network), Path.of(args[0]))) {
+            var bench = new NetworkBench(cluster, network, time, Integer.parseInt(args[2]));
+            for (MountVariant variant :
+                    lines.stream().flatMap(line -> line.mounts().stream()).distinct().toList()) {
+                bench.start(variant, warmUp);
+            }
+            System.out.println(
+                    "| line | transport | relay | write, MiB/s | of the line | bytes sent for each byte | cold read, MiB/s | of the line | 4 KiB + fsync, files/s |");
+            System.out.println("| --- ".repeat(9) + "|");
+            lines.forEach(bench::measure);
+        }
+    }
+
+    private void start(MountVariant variant, Duration warmUp) throws IOException {
+        if (!network.useCongestionControl(variant.congestionControl())) {
+            System.err.println(
+                    "left out, because this kernel lacks the algorithm: " + variant.cells());
+            return;
+        }
+        System.err.println("warming up: " + variant.cells());
+        Path point = cluster.startFar("mount" + (mounts.size() + 2), network, variant.options());
+        BenchTarget target = BenchTarget.create(variant.cells(), point + "," + cluster.mount());
+        mounts.put(variant, target);
+        for (LineShape shape : WARM_UP_LINES) {
+            network.shape(shape);
+            BenchRounds.repeatFor(
+                    warmUp.dividedBy(WARM_UP_LINES.size()), () -> workloads.warmUp(target));
+        }
+    }
+
+    private void measure(NetworkLine line) {
+        network.shape(line.shape());
+        List<MountVariant> variants = line.mounts().stream().filter(mounts::containsKey).toList();
+        for (String algorithm :
+                variants.stream().map(MountVariant::congestionControl).distinct().toList()) {
+            // A mount may open a connection at any time.
+            boolean _ = network.useCongestionControl(algorithm);
+            measure(
+                    line,
+                    variants.stream()
+                            .filter(variant -> variant.congestionControl().equals(algorithm))
+                            .toList());
+        }
+    }
+
+    private void measure(NetworkLine line, List<MountVariant> variants) {
+        Map<String, List<Double>> sent = new HashMap<>();
+        Map<String, Double> writes =
+                medians(
+                        "write",
+                        variants,
+                        target -> {
+                            int mib =
+                                    NetworkWorkloads.mibFor(
+                                            time, trial -> workloads.trialWrite(target, trial));
+                            return () -> {
+                                NetworkWorkloads.LargeWrite write =
+                                        workloads.largeWrite(target, mib, line.quiet());
+                                sent.computeIfAbsent(target.label(), _ -> new ArrayList<>())
+                                        .add(write.sentPerByte());
+                                return write.mibPerSecond();
+                            };
+                        });
+        // The relay has no part in a read.
+        List<MountVariant> readers =
+                variants.stream().filter(variant -> variant.relay().equals("off")).toList();
+        Map<String, Double> reads =
+                medians(
+                        "read",
+                        readers,
+                        target -> {
+                            int mib =
+                                    NetworkWorkloads.mibFor(
+                                            time, trial -> workloads.coldRead(target, trial));
+                            return () -> mib / workloads.coldRead(target, mib);
+                        });
+        Map<String, Double> small =
+                medians(
+                        "small files",
+                        variants,
+                        target -> () -> workloads.smallFiles(target, time.dividedBy(2)));
+        writes.forEach(
+                (label, write) -> {
+                    Double read = reads.get(label);
+                    System.out.printf(
+                            "| %s | %s | %s | %s | %s | %s | %s | %s |%n",
+                            line.title(),
+                            label,
+                            figure(write, 1),
+                            line.share(write),
+                            figure(
+                                    DirectoryBench.median(
+                                            sent.getOrDefault(label, List.of(Double.NaN))),
+                                    2),
+                            read == null ? "" : figure(read, 1),
+                            read == null ? "" : line.share(read),
+                            figure(small.getOrDefault(label, Double.NaN), 0));
+                });
+    }
+
+    private Map<String, Double> medians(
+            String name, List<MountVariant> variants, BenchLine.Preparation workload) {
+        List<BenchTarget> targets =
+                variants.stream()
+                        .map(variant -> Objects.requireNonNull(mounts.get(variant)))
+                        .toList();
+        return BenchRounds.measure(
+                        new BenchLine(name, name, "", Duration.ZERO, workload),
+                        targets,
+                        Duration.ZERO,
+                        rounds)
+                .medians();
+    }
+
+    private static String figure(double value, int decimals) {
+        return Double.isNaN(value)
+                ? "wrong"
+                : String.format(Locale.ROOT, "%,." + decimals + "f", value);
+    }
+}
