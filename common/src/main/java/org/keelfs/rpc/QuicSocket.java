@@ -75,9 +75,10 @@ final class QuicSocket extends ChannelDuplexHandler {
 
     /**
      * Sets the transport parameters. There is no idle timeout: {@link Link} detects a silent peer.
+     * With 20 ms and 2 % loss, BBR has twelve times the throughput of CUBIC.
      */
     static <B extends QuicCodecBuilder<B>> B configure(B codec) {
-        return codec.congestionControlAlgorithm(QuicCongestionControlAlgorithm.CUBIC)
+        return codec.congestionControlAlgorithm(QuicCongestionControlAlgorithm.BBR)
                 .maxSendUdpPayloadSize(DATAGRAM_BYTES)
                 .initialMaxData(WINDOW_BYTES)
                 .initialMaxStreamDataBidirectionalLocal(WINDOW_BYTES)

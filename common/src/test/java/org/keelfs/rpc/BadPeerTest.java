@@ -32,6 +32,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.base.FairBudget;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -45,7 +48,11 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  * Peers with a good certificate that send nonsense, too much, or nothing: only they are cut off.
  */
 @Timeout(60)
+@ParameterizedClass
+@EnumSource(TransportKind.class)
 class BadPeerTest {
+    @Parameter TransportKind kind;
+
     private static final long TIMEOUT_MS = 10_000;
     private static final int MIB = 1 << 20;
     private static final int LARGE_REPLY_BYTES = 256 << 10;
@@ -72,7 +79,7 @@ class BadPeerTest {
         var config = RpcConfig.DEFAULT.withPingMs(pingMs).withBytesMax(MIB, MIB, MIB);
         metadata = authority.issue("metadata1", Role.METADATA, List.of());
         far = new RpcTransport(metadata, config);
-        near = new RpcTransport(client, config);
+        near = new RpcTransport(client, config.withKind(kind));
         server =
                 far.listen(
                         new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
@@ -111,12 +118,13 @@ class BadPeerTest {
     @Test
     void aServerOfAnotherVersionIsRefusedWithBothNumbers() throws Exception {
         int version = Handshake.VERSION - 1;
-        try (var listener =
-                context(metadata)
-                        .getServerSocketFactory()
-                        .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+        try (var tcp = new RpcTransport(client, RpcConfig.DEFAULT);
+                var listener =
+                        context(metadata)
+                                .getServerSocketFactory()
+                                .createServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             var call =
-                    near.connect("127.0.0.1", listener.getLocalPort(), Role.METADATA, 1)
+                    tcp.connect("127.0.0.1", listener.getLocalPort(), Role.METADATA, 1)
                             .call(RpcMethod.STATFS, StatfsRequest.getDefaultInstance(), TIMEOUT_MS);
             try (var other = (SSLSocket) listener.accept()) {
                 send(other, hello(version));
@@ -206,7 +214,7 @@ class BadPeerTest {
     @Test
     void peersThatDripLongFramesTakeLittleMemoryAndAreCutOff() throws Exception {
         var length = ByteBuffer.allocate(4).putInt(0, FrameCodec.FRAME_BYTES_MAX).array();
-        var dripping = new ArrayList<SSLSocket>();
+        var dripping = new ArrayList<Socket>();
         try {
             for (int i = 0; i < DRIPPING; i++) {
                 dripping.add(handshaken());
@@ -215,7 +223,7 @@ class BadPeerTest {
             long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
             while (far.statistics().connections() > 1) {
                 assertTrue(System.nanoTime() < endNs, "they are still connected");
-                for (SSLSocket bad : dripping) {
+                for (Socket bad : dripping) {
                     drip(bad, new byte[] {0});
                 }
                 long unfinished = far.unfinishedBytes();
@@ -225,7 +233,7 @@ class BadPeerTest {
             // The server counts a connection as ended before it frees its memory.
             await().until(() -> far.unfinishedBytes() == 0);
         } finally {
-            for (SSLSocket bad : dripping) {
+            for (Socket bad : dripping) {
                 bad.close();
             }
         }
@@ -301,7 +309,11 @@ class BadPeerTest {
             }
             callGood();
         }
-        await().until(() -> far.budgets().connections().total() == 1);
+        await().until(
+                        () ->
+                                far.budgets().connections().total()
+                                                + far.budgets().quicConnections().total()
+                                        == 1);
     }
 
     @Test
@@ -320,7 +332,7 @@ class BadPeerTest {
         }
     }
 
-    private static void drip(SSLSocket bad, byte[] bytes) {
+    private static void drip(Socket bad, byte[] bytes) {
         try {
             send(bad, bytes);
         } catch (IOException e) {
@@ -411,7 +423,7 @@ class BadPeerTest {
      * Returns when the server counts the connection. Its HELLO does not show that, because it sends
      * the HELLO first. The reply to a call does.
      */
-    private SSLSocket handshaken() throws Exception {
+    private Socket handshaken() throws Exception {
         var socket = connected();
         send(socket, hello(Handshake.VERSION));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
@@ -449,7 +461,10 @@ class BadPeerTest {
                 RpcHeader.newBuilder().setKind(RpcHeader.Kind.HELLO).setVersion(version).build());
     }
 
-    private SSLSocket connected() throws Exception {
+    private Socket connected() throws Exception {
+        if (kind == TransportKind.QUIC) {
+            return new RawQuic(near, client, server.address()).openStream();
+        }
         var socket =
                 (SSLSocket)
                         context(client)

@@ -19,6 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -124,6 +125,40 @@ class RpcTransportTest {
                         request -> request.reply(body("got " + request.method())));
         var reply = peer.call(RpcMethod.SECTORS, body(""), TIMEOUT_MS).get();
         assertEquals("got RECALL", parse(reply).getName().toStringUtf8());
+    }
+
+    /** A recall on a second stream would overtake the long reply with its grant. */
+    @Test
+    void aRecallArrivesAfterTheReplyBeforeIt() throws Exception {
+        var server =
+                serve(
+                        request -> {
+                            request.reply(body("grant"), pieces(new byte[3 << 20]));
+                            request.peer().tell(RpcMethod.RECALL, body(""));
+                        });
+        var arrived = new LinkedBlockingQueue<String>();
+        var peer =
+                transport(client)
+                        .connect(
+                                "127.0.0.1",
+                                server.address().getPort(),
+                                Role.METADATA,
+                                1,
+                                _ -> arrived.add("recall"));
+        peer.call(RpcMethod.ACQUIRE_LEASE, body(""), TIMEOUT_MS, _ -> arrived.add("grant"))
+                .get()
+                .release();
+        assertEquals(List.of("grant", "recall"), List.of(arrived.take(), arrived.take()));
+    }
+
+    @Test
+    void aRevocationEndsTheConnectionAndRefusesTheNextOne() throws Exception {
+        var transport = transport(metadata);
+        var peer = connect(transport.listen(loopback(), ALL, RpcTransportTest::echo));
+        peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS).get().release();
+        transport.revoke(Map.of("client1", Long.MAX_VALUE));
+        await(() -> !peer.isConnected());
+        assertStatus(RpcStatus.REFUSED, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
     }
 
     @Test

@@ -15,10 +15,14 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.lock.LockOp;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.rpc.TransportKind;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
@@ -27,7 +31,11 @@ import org.keelfs.wire.proto.MetadataProto.LockStatus;
 
 /** File locks of two sessions at a metadata server, over real connections. */
 @Timeout(60)
+@ParameterizedClass
+@EnumSource(TransportKind.class)
 final class LockRequestsTest {
+    @Parameter TransportKind kind;
+
     private static final long FILE = 12;
 
     @TempDir Path directory;
@@ -38,6 +46,7 @@ final class LockRequestsTest {
     @BeforeEach
     void start() throws Exception {
         server = new TestServer(directory);
+        server.kind = kind;
         a = server.mount("a");
         b = server.mount("b");
     }

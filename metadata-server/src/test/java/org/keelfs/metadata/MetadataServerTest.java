@@ -47,38 +47,6 @@ class MetadataServerTest {
     }
 
     @Test
-    void aFileIsCreatedLookedUpAndItsAbsenceIsLeased() {
-        LookupReply absent = a.lookup(a.root, "f");
-        assertEquals(Errno.ENOENT.number(), absent.getErrno());
-        assertEquals(LeaseMode.READ, absent.getParentLease().getMode());
-        CommandResult created = a.create(a.root, "f");
-        assertEquals(0, created.getErrno());
-        assertEquals(LeaseMode.WRITE, created.getLease().getMode());
-        LookupReply found = a.lookup(a.root, "f");
-        assertEquals(created.getInode().getInode(), found.getInode().getInode());
-        assertEquals(created.getLease().getGeneration(), found.getLease().getGeneration());
-    }
-
-    @Test
-    void anotherMountsChangeWaitsForTheDirectoryLease() throws Exception {
-        var b = server.mount("b");
-        a.lookup(a.root, "f");
-        var creating = b.submitAsync(TestServer.createCommand(b.root, "f"));
-        Recall recall = a.recalled();
-        assertEquals(a.root, recall.getInode());
-        assertFalse(creating.isDone());
-        a.giveBack(recall);
-        assertEquals(0, creating.get(5, TimeUnit.SECONDS).getResults(0).getErrno());
-        var looking =
-                a.askAsync(RpcMethod.LOOKUP, a.lookupRequest(a.root, "f"), LookupReply.parser());
-        // B got WRITE with its create: A's lookup asks for it back but for READ.
-        Recall write = b.recalled();
-        assertEquals(LeaseMode.READ, write.getKeep());
-        assertEquals(LeaseMode.READ, b.giveBack(write).getLease().getMode());
-        assertEquals(0, looking.get(5, TimeUnit.SECONDS).getErrno());
-    }
-
-    @Test
     void aBatchSentAgainIsAnsweredAndNotAppliedAgain() {
         SubmitRequest batch =
                 a.batch(
@@ -170,28 +138,6 @@ class MetadataServerTest {
     }
 
     @Test
-    void aRestartKeepsWhatWasAnsweredAndLetsLeasesBeReclaimed() throws Exception {
-        server.registerNodes(3);
-        long file = a.create(a.root, "f").getInode().getInode();
-        Layout before = a.layout(file, 0, true, 0);
-        a.create(a.root, "g");
-        server.restart();
-        assertEquals(RpcStatus.BUSY, statusOf(() -> a.reclaim(file)));
-        assertEquals(RpcStatus.BUSY, statusOf(() -> a.create(a.root, "h")));
-        a.sequence--;
-        a.reconnect();
-        assertTrue(a.reclaim(file));
-        a.renew(true);
-        assertEquals(0, a.lookup(a.root, "g").getErrno());
-        server.registerNodes(3);
-        // It says that it still knows its state of the chunk: the epoch recorded OPEN goes on.
-        assertEquals(before.getEpoch(), a.layout(file, 0, true, before.getEpoch()).getEpoch());
-        Layout forgot = a.layout(file, 0, true, 0);
-        assertTrue(forgot.getEpoch() > before.getEpoch());
-        assertTrue(a.layout(file, 1, true, 0).getEpoch() > forgot.getEpoch());
-    }
-
-    @Test
     void epochsAndSessionsAreNeverReused() throws Exception {
         server.registerNodes(3);
         long lastEpoch = 0;
@@ -207,37 +153,6 @@ class MetadataServerTest {
             server.registerNodes(3);
             awaitReopened(a);
         }
-    }
-
-    @Test
-    void aSuccessorEvictsItsPredecessorAtOnce() throws Exception {
-        long file = a.create(a.root, "f").getInode().getInode();
-        long old = a.session;
-        a.open();
-        assertEquals(LeaseMode.WRITE, a.acquire(file, LeaseMode.WRITE).getLease().getMode());
-        a.session = old;
-        assertEquals(RpcStatus.SESSION_GONE, statusOf(() -> a.renew(false)));
-    }
-
-    /** Two hosts cloned from one image: each would throw the other out, for ever. */
-    @Test
-    void aMountThatLivesIsNotReplacedByACopy() throws Exception {
-        var copy =
-                server
-                .new Mount("a", "main", server.authority().issue("a", Role.CLIENT, List.of()));
-        assertEquals(Errno.EEXIST.number(), copy.tryOpen().getErrno());
-        a.renew(false);
-        a.client.close();
-        assertEquals(0, copy.tryOpen().getErrno(), "its process has ended");
-    }
-
-    @Test
-    void aSilentHolderIsEvictedWhenItsLeaseIsWanted() throws Exception {
-        var b = server.mount("b");
-        long file = a.create(a.root, "f").getInode().getInode();
-        var writing = b.acquireAsync(file, LeaseMode.WRITE);
-        assertEquals(LeaseMode.WRITE, writing.get(8, TimeUnit.SECONDS).getLease().getMode());
-        assertEquals(RpcStatus.SESSION_GONE, statusOf(() -> a.renew(false)));
     }
 
     @Test
@@ -527,7 +442,7 @@ class MetadataServerTest {
         await("a new session").until(() -> mount.open().getSession() != 0);
     }
 
-    private static RpcStatus statusOf(Runnable call) {
+    static RpcStatus statusOf(Runnable call) {
         return await("an answer")
                 .until(
                         () -> {

@@ -13,7 +13,11 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.TransportKind;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.AcquireLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.DirectoryEntry;
@@ -24,7 +28,11 @@ import org.keelfs.wire.proto.MetadataProto.ReadDirectoryRequest;
 
 /** A mount goes through files that another one writes. */
 @Timeout(60)
+@ParameterizedClass
+@EnumSource(TransportKind.class)
 final class NeighboursTest {
+    @Parameter TransportKind kind;
+
     @TempDir Path directory;
     @AutoClose private TestServer server;
     private TestServer.Mount a;
@@ -33,6 +41,7 @@ final class NeighboursTest {
     @BeforeEach
     void start() throws Exception {
         server = new TestServer(directory);
+        server.kind = kind;
         a = server.mount("a");
         b = server.mount("b");
         for (String name : List.of("f1", "f2", "f3", "f4")) {

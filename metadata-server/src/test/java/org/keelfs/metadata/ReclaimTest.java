@@ -11,13 +11,21 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.TransportKind;
 import org.keelfs.wire.proto.MetadataProto.LeaseMode;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** The grace period of a restarted server. */
 @Timeout(60)
+@ParameterizedClass
+@EnumSource(TransportKind.class)
 final class ReclaimTest {
+    @Parameter TransportKind kind;
+
     private static final long TERM_MS = 4_000;
 
     @AutoClose private TestServer server;
@@ -27,6 +35,7 @@ final class ReclaimTest {
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
         server = new TestServer(directory);
+        server.kind = kind;
         server.changed.put("lease-term-ms", Long.toString(TERM_MS));
         server.restart();
         a = server.mount("a");

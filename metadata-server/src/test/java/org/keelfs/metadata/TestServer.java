@@ -37,6 +37,7 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
+import org.keelfs.rpc.TransportKind;
 import org.keelfs.security.capability.CapabilityVerdict;
 import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -72,6 +73,9 @@ final class TestServer implements AutoCloseable {
 
     /** Other settings for the next start. */
     final Map<String, String> changed = new HashMap<>();
+
+    /** Of the connections made from now on. */
+    TransportKind kind = TransportKind.TCP;
 
     private RunningServer server;
 
@@ -157,7 +161,8 @@ final class TestServer implements AutoCloseable {
     }
 
     RpcClient connect(TlsIdentity identity, org.keelfs.rpc.RpcHandler incoming) throws IOException {
-        RpcTransport transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
+        var transport =
+                new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1).withKind(kind));
         opened.add(transport);
         return transport.connect(
                 "127.0.0.1", server.address().getPort(), Role.METADATA, 1, incoming);

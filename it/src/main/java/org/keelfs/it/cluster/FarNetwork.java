@@ -203,6 +203,21 @@ public final class FarNetwork implements AutoCloseable {
                 "sh");
     }
 
+    /** The far side loses its address and gets another one, until the next {@link #shape}. */
+    public void changeAddress() {
+        configure(
+                """
+                ip -n $name addr del $net.130/25 dev net
+                ip -n $name addr add $net.131/25 dev net
+                ip -n $name route replace default via $net.129
+                """);
+    }
+
+    /** The router silently drops the datagrams to one UDP port. */
+    public void blockUdp(int port) {
+        configure("ip -n $router rule add ipproto udp dport " + port + " blackhole");
+    }
+
     /** Takes down the far side's link. */
     public void cut() {
         run("ip -n " + router() + " link set dev outer down").orThrow();
