@@ -33,6 +33,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.BufferPool;
@@ -253,6 +254,17 @@ public final class RpcTransport implements AutoCloseable {
 
     Revocations revocations() {
         return revocations;
+    }
+
+    /** {@link RpcClient#quicFailure} of any pool, or null. */
+    public @Nullable String quicFailure() {
+        for (AutoCloseable each : open) {
+            if (each instanceof RpcClient client
+                    && client.quicFailure() instanceof String failure) {
+                return failure;
+            }
+        }
+        return null;
     }
 
     /** Of all connections together. */

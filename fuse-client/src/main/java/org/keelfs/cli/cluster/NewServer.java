@@ -77,6 +77,12 @@ final class NewServer {
                                 .formatted(each, e.getMessage()));
             }
         }
+        if (ConfigFiles.isTakenByUdp(port)) {
+            throw new CliException(
+                    ExitCode.IN_USE,
+                    "UDP port %d is in use; --port chooses the first of four other ports"
+                            .formatted(port));
+        }
         request.setMetadataKey(ByteString.copyFrom(serverKey.encoded()));
         if (!Files.exists(files.paths().admin())) {
             request.setAdminKey(ByteString.copyFrom(adminKey.encoded()));

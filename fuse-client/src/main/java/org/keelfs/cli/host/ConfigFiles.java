@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.io.JsonStringEncoder;
 import com.fasterxml.jackson.dataformat.yaml.YAMLFactory;
 import java.io.IOException;
+import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.channels.FileChannel;
@@ -210,10 +211,21 @@ public record ConfigFiles(InstallPaths paths) {
             }
         }
         int port = from;
-        while (known.contains(Integer.toString(port)) || isTaken(host, port)) {
+        while (known.contains(Integer.toString(port))
+                || isTaken(host, port)
+                || isTakenByUdp(port)) {
             port++;
         }
         return port;
+    }
+
+    /** Whether a program has this UDP port on any address. A server needs the port for QUIC. */
+    public static boolean isTakenByUdp(int port) {
+        try (var _ = new DatagramSocket(port)) {
+            return false;
+        } catch (IOException e) {
+            return String.valueOf(e.getMessage()).contains("in use");
+        }
     }
 
     /** Whether a program takes connections there. */

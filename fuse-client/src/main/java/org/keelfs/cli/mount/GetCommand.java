@@ -59,7 +59,7 @@ public final class GetCommand implements Callable<Integer> {
                 copy(session, Path.of(file).toAbsolutePath());
             }
         } catch (FsException e) {
-            throw VolumeFiles.naming(name, e);
+            throw VolumeFiles.naming(name, session.explained(e));
         }
     }
 

@@ -68,7 +68,7 @@ public final class PutCommand implements Callable<Integer> {
                     writePacked(session, code, from, progress);
                 }
             } catch (FsException e) {
-                throw VolumeFiles.naming(name, e);
+                throw VolumeFiles.naming(name, session.explained(e));
             }
         }
         return ExitCode.OK;

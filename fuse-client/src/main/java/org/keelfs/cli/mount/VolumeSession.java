@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
@@ -221,6 +223,17 @@ public final class VolumeSession implements AutoCloseable {
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
         this.access = new TreeAccess(stack.fileSystem(), files, call);
+    }
+
+    /**
+     * Adds to an I/O error why a node cannot be reached by QUIC. A timeout does not name a cause.
+     */
+    FsException explained(FsException error) {
+        String failure = stack.quicFailure();
+        String message = String.valueOf(error.getMessage());
+        return error.errno() != Errno.EIO || failure == null || message.contains("UDP port")
+                ? error
+                : new FsException(Errno.EIO, message + " [" + failure + "]", error);
     }
 
     TreeAccess access() {

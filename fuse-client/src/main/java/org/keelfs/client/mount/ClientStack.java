@@ -359,6 +359,11 @@ public final class ClientStack implements AutoCloseable {
         }
     }
 
+    /** {@link RpcTransport#quicFailure}. */
+    public @Nullable String quicFailure() {
+        return transport.quicFailure();
+    }
+
     /** Tells what happens on this mount. */
     public MountInspector inspector() {
         return inspector;

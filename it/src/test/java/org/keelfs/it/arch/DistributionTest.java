@@ -21,6 +21,8 @@ final class DistributionTest {
                             "all",
                             "buffer",
                             "codec-base",
+                            "codec-classes-quic",
+                            "codec-native-quic",
                             "common",
                             "handler",
                             "resolver",

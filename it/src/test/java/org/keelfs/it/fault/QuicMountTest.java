@@ -1,6 +1,8 @@
 package org.keelfs.it.fault;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
@@ -113,7 +115,12 @@ final class QuicMountTest {
 
     private static void assertNamesUdp(Cluster cluster, String command) {
         Shell.Result result = cluster.shell(command, SHELL);
-        System.out.println("RES " + result);
+        assertNotEquals(0, result.exitCode(), result.toString());
+        // A mount in the foreground also prints its log.
+        List<String> lines =
+                result.errors().lines().filter(line -> !line.contains("PeerSlot")).toList();
+        assertEquals(1, lines.size(), result.toString());
+        assertTrue(lines.getFirst().contains("a firewall may block UDP port"), result.toString());
     }
 
     /** The kernel's choice for an answer would be the first address. */
