@@ -13,20 +13,13 @@ import java.util.Objects;
 import org.keelfs.it.bench.NetworkLine.MountVariant;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.FarNetwork;
-import org.keelfs.it.cluster.LineShape;
 
 /**
  * Measures mounts behind slow and lossy lines, for {@code scripts/bench --network}: {@code
  * NetworkBench DIR SECONDS,WARM_UP[,LINE...] ROUNDS}. Prints a table. All mounts share one far host
- * and take turns. A mount stays for all lines, so its JVM needs one warm-up.
+ * and take turns. A mount stays for all lines, so its JVM is warm on the fast ones.
  */
 public final class NetworkBench {
-    /**
-     * A mount with {@code relay=auto} relays on the first line, and writes direct on the second.
-     */
-    private static final List<LineShape> WARM_UP_LINES =
-            List.of(LineShape.rate(1000), LineShape.UNLIMITED);
-
     private final Cluster cluster;
     private final FarNetwork network;
     private final NetworkWorkloads workloads;
@@ -57,44 +50,47 @@ public final class NetworkBench {
             var bench = new NetworkBench(cluster, network, time, Integer.parseInt(args[2]));
             for (MountVariant variant :
                     lines.stream().flatMap(line -> line.mounts().stream()).distinct().toList()) {
-                bench.start(variant, warmUp);
+                bench.start(variant);
             }
             System.out.println(
                     "| line | transport | relay | write, MiB/s | of the line | bytes sent for each byte | cold read, MiB/s | of the line | 4 KiB + fsync, files/s |");
             System.out.println("| --- ".repeat(9) + "|");
-            lines.forEach(bench::measure);
+            lines.forEach(line -> bench.warmUpAndMeasure(line, warmUp));
         }
     }
 
-    private void start(MountVariant variant, Duration warmUp) throws IOException {
+    private void start(MountVariant variant) throws IOException {
         if (!network.useCongestionControl(variant.congestionControl())) {
             System.err.println(
                     "left out, because this kernel lacks the algorithm: " + variant.cells());
             return;
         }
-        System.err.println("warming up: " + variant.cells());
+        System.err.println("mounting: " + variant.cells());
         Path point = cluster.startFar("mount" + (mounts.size() + 2), network, variant.options());
         BenchTarget target = BenchTarget.create(variant.cells(), point + "," + cluster.mount());
         mounts.put(variant, target);
-        for (LineShape shape : WARM_UP_LINES) {
-            network.shape(shape);
-            BenchRounds.repeatFor(
-                    warmUp.dividedBy(WARM_UP_LINES.size()), () -> workloads.warmUp(target));
-        }
     }
 
-    private void measure(NetworkLine line) {
+    private void warmUpAndMeasure(NetworkLine line, Duration warmUp) {
         network.shape(line.shape());
         List<MountVariant> variants = line.mounts().stream().filter(mounts::containsKey).toList();
         for (String algorithm :
                 variants.stream().map(MountVariant::congestionControl).distinct().toList()) {
             // A mount may open a connection at any time.
             boolean _ = network.useCongestionControl(algorithm);
-            measure(
-                    line,
+            List<MountVariant> group =
                     variants.stream()
                             .filter(variant -> variant.congestionControl().equals(algorithm))
-                            .toList());
+                            .toList();
+            // A lossy line carries too few bytes for a warm-up, and the CPU is not its limit.
+            if (line.shape().lossPercent() == 0) {
+                targets(group)
+                        .forEach(
+                                target ->
+                                        BenchRounds.repeatFor(
+                                                warmUp, () -> workloads.warmUp(target)));
+            }
+            measure(line, group);
         }
     }
 
@@ -155,16 +151,19 @@ public final class NetworkBench {
 
     private Map<String, Double> medians(
             String name, List<MountVariant> variants, BenchLine.Preparation workload) {
-        List<BenchTarget> targets =
-                variants.stream()
-                        .map(variant -> Objects.requireNonNull(mounts.get(variant)))
-                        .toList();
+
         return BenchRounds.measure(
                         new BenchLine(name, name, "", Duration.ZERO, workload),
-                        targets,
+                        targets(variants),
                         Duration.ZERO,
                         rounds)
                 .medians();
+    }
+
+    private List<BenchTarget> targets(List<MountVariant> variants) {
+        return variants.stream()
+                .map(variant -> Objects.requireNonNull(mounts.get(variant)))
+                .toList();
     }
 
     private static String figure(double value, int decimals) {

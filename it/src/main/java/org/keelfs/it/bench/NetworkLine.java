@@ -37,19 +37,23 @@ record NetworkLine(String name, String title, LineShape shape, List<MountVariant
         }
     }
 
+    /**
+     * From slow to fast: {@code relay=auto} notices a faster line at once, and a slower one only
+     * after seconds.
+     */
     static List<NetworkLine> all() {
         List<MountVariant> tcp = variants("tcp", CUBIC, "off", "on", "auto");
         List<MountVariant> both = concat(tcp, variants("quic", CUBIC, "off", "auto"));
         return List.of(
-                new NetworkLine("unlimited", "no limit", LineShape.UNLIMITED, tcp),
-                new NetworkLine("1gbit", "1 Gbit/s", LineShape.rate(1000), both),
-                new NetworkLine("200mbit", "200 Mbit/s", LineShape.rate(200), tcp),
-                new NetworkLine("100mbit", "100 Mbit/s", LineShape.rate(100), both),
                 new NetworkLine(
                         "lossy",
                         "100 Mbit/s, 20 ms, 2 % loss",
                         new LineShape(100, 20, 2),
-                        concat(both, variants("tcp", "bbr", "off", "auto"))));
+                        concat(both, variants("tcp", "bbr", "off", "auto"))),
+                new NetworkLine("100mbit", "100 Mbit/s", LineShape.rate(100), both),
+                new NetworkLine("200mbit", "200 Mbit/s", LineShape.rate(200), tcp),
+                new NetworkLine("1gbit", "1 Gbit/s", LineShape.rate(1000), both),
+                new NetworkLine("unlimited", "no limit", LineShape.UNLIMITED, tcp));
     }
 
     private static List<MountVariant> variants(

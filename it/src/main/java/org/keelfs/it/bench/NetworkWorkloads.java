@@ -23,7 +23,7 @@ final class NetworkWorkloads {
     private static final int FILE_MIB_MAX = 256;
 
     /** The unit of work of the warm-up. */
-    private static final int WARM_UP_MIB = 16;
+    private static final int WARM_UP_MIB = 8;
 
     private static final Duration WARM_UP_SMALL_FILES = Duration.ofMillis(200);
 
