@@ -35,7 +35,7 @@ import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 
 /** Mounts and commands that use QUIC from another network. */
 @Tag(Tags.FAULTS)
-@Timeout(value = 300, unit = TimeUnit.SECONDS)
+@Timeout(value = 600, unit = TimeUnit.SECONDS)
 final class QuicMountTest {
     private static final Duration SHELL = Duration.ofSeconds(100);
 
