@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.crypto.Sha256;
+import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
 
@@ -26,7 +27,13 @@ public final class ParkedBytes {
     /** A WRITE follows its push after a round trip. On a narrow line it may queue for seconds. */
     private static final long KEPT_MS = 30_000;
 
+    /**
+     * Bytes of WRITEs that wait for a sync, a copy or a reader. Direct frames have the same limit.
+     */
+    private static final long WRITING_BYTES_MAX = RpcConfig.DEFAULT.incomingTotalBytesMax();
+
     private final FairBudget budget = new FairBudget(BYTES_MAX);
+    private final FairBudget writing = new FairBudget(WRITING_BYTES_MAX);
     private final Map<RunName, ParkedRun> runs = new ConcurrentHashMap<>();
     private final long keptMs;
 
@@ -83,7 +90,12 @@ public final class ParkedBytes {
                                 });
     }
 
-    /** Takes out the bytes of this hash, with their count. Null: the client has pushed none. */
+    /**
+     * Takes out the bytes of this hash, until {@link #onAnswered}. Null: the client has pushed
+     * none.
+     *
+     * @throws RpcException BUSY when too many writes of the client are unanswered
+     */
     @Nullable PayloadBuffer take(ByteString subject, ByteString hash) {
         ParkedRun run = runs.remove(new RunName(subject, hash));
         if (run == null) {
@@ -91,7 +103,17 @@ public final class ParkedBytes {
         }
         run.taken.complete(true);
         budget.giveBack(subject, run.bytes.length());
+        if (!writing.take(subject, run.bytes.length())) {
+            run.bytes.release();
+            throw new RpcException(RpcStatus.BUSY, "too many pushed writes are unanswered");
+        }
         return run.bytes;
+    }
+
+    /** Releases bytes that a WRITE has taken. */
+    void onAnswered(ByteString subject, PayloadBuffer bytes) {
+        writing.giveBack(subject, bytes.length());
+        bytes.release();
     }
 
     private void free(ByteString subject, PayloadBuffer bytes) {

@@ -11,11 +11,15 @@ import org.keelfs.rpc.RpcStatus;
 /** A frame of operations whose payload came by PUSH. The answer releases that payload. */
 final class PushedRequest extends ForwardingRequest {
     private final PayloadBuffer pushed;
+    private final ParkedBytes parked;
     private final AtomicBoolean answered = new AtomicBoolean();
 
-    /** Takes over one count of the payload. */
-    PushedRequest(RpcRequest request, PayloadBuffer pushed) {
+    /**
+     * @param pushed was taken from {@code parked}
+     */
+    PushedRequest(RpcRequest request, PayloadBuffer pushed, ParkedBytes parked) {
         super(request);
+        this.parked = parked;
         this.pushed = pushed;
     }
 
@@ -39,7 +43,7 @@ final class PushedRequest extends ForwardingRequest {
     /** Releases the payload, once. */
     void release() {
         if (!answered.getAndSet(true)) {
-            pushed.release();
+            parked.onAnswered(peer().subject(), pushed);
         }
     }
 }

@@ -116,7 +116,7 @@ public final class SectorService {
             request.reply(SectorBatchReply.newBuilder().setNoBytes(true).build());
             return;
         }
-        var joined = new PushedRequest(request, pushed);
+        var joined = new PushedRequest(request, pushed, parked);
         try {
             onBatch(joined, batch);
         } catch (RuntimeException e) {
