@@ -128,8 +128,9 @@ final class CutOffTest {
                         .prepare(directory.resolve("run"));
         writeConfigurations();
         cluster.up();
-        Path far =
-                cluster.startFar("mount2", network, "operation_timeout_ms=" + OPERATION_TIMEOUT_MS);
+        // A relay would send SLOW_MB only once, in less than STALL_MS.
+        String options = "relay=off,operation_timeout_ms=" + OPERATION_TIMEOUT_MS;
+        Path far = cluster.startFar("mount2", network, options);
         variables = "A=%s\nB=%s\nLOCAL=%s\n".formatted(cluster.mount(), far, local) + FUNCTIONS;
     }
 
