@@ -38,6 +38,18 @@ final class LineRate {
     }
 
     /**
+     * The rate to expect of a single run. The last flight counts too, however short it was.
+     * Otherwise one late answer would stay the estimate of a client that writes only short runs.
+     */
+    double burstBytesPerSecond() {
+        return Math.max(bytesPerSecond(), flightBytesPerSecond());
+    }
+
+    private double flightBytesPerSecond() {
+        return flightBytes * 1e9 / Math.max(1, lastNs - firstNs);
+    }
+
+    /**
      * @param arrivedNs when the node had the frame, at the latest
      */
     void onDelivered(int bytes, long sentNs, long arrivedNs) {
@@ -53,7 +65,7 @@ final class LineRate {
         lastNs = Math.max(lastNs, arrivedNs);
         flightBytes += bytes;
         if (flightBytes >= SAMPLE_BYTES_MIN || lastNs - firstNs >= SAMPLE_NS_MIN) {
-            best = Math.max(best, flightBytes * 1e9 / Math.max(1, lastNs - firstNs));
+            best = Math.max(best, flightBytesPerSecond());
         }
     }
 

@@ -57,7 +57,7 @@ final class RelayPolicy {
         double line = rate.bytesPerSecond();
         if (line == 0
                 || line >= FAST_BYTES_PER_SECOND
-                || (!behindOthers && savedBytes / line < LONE_SECONDS_MIN)) {
+                || (!behindOthers && savedBytes / rate.burstBytesPerSecond() < LONE_SECONDS_MIN)) {
             return false;
         }
         // Busy processors look like a slow line while each byte is sent once. Direct runs tell them

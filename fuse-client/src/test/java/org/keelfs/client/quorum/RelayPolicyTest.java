@@ -90,4 +90,14 @@ final class RelayPolicyTest {
         send(4, 1_000);
         assertTrue(policy.deadlineMs(10 * MIB) < 4_000);
     }
+
+    /** The first write of a mount waits for its connections. */
+    @Test
+    void oneLateAnswerDoesNotRelayAllShortWritesOnAFastLine() {
+        int bytes = 256 << 10;
+        rate.onDelivered(bytes, 0, 300_000_000);
+        rate.onDelivered(bytes, 1_000_000_000, 1_001_000_000);
+        assertFalse(policy.relays(2 * bytes, false, nowNs));
+        assertTrue(relays(), "a short flight may be the burst of a token bucket");
+    }
 }
