@@ -1,7 +1,5 @@
 package org.keelfs.crypto;
 
-import com.google.protobuf.ByteString;
-import java.nio.ByteBuffer;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 
@@ -13,13 +11,6 @@ public final class Sha256 {
     public static final int BYTES = 32;
 
     private Sha256() {}
-
-    /** The hash of the remaining bytes, which it consumes. */
-    public static ByteString of(ByteBuffer bytes) {
-        MessageDigest digest = begin();
-        digest.update(bytes);
-        return ByteString.copyFrom(digest.digest());
-    }
 
     /** A new digest, for one thread. */
     public static MessageDigest begin() {

@@ -16,7 +16,6 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.crypto.Sha256;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
@@ -30,6 +29,7 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.capability.CapabilityRights;
 import org.keelfs.security.tls.Role;
+import org.keelfs.wire.PushHash;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.NodeProto.Capability;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
@@ -81,7 +81,7 @@ final class PushTest {
                                 List.of(new RegisterCodec.Operation(0, write)))
                         .message()
                         .toBuilder()
-                        .setPushed(Sha256.of(bytes.bytes()));
+                        .setPushed(PushHash.of(bytes.bytes()));
         return from.call(RpcMethod.SECTORS, frame.build(), 10_000)
                 .join()
                 .decode(SectorBatchReply.parser());

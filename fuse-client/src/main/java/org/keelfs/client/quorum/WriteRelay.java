@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.crypto.Sha256;
 import org.keelfs.model.NodeId;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.rpc.RpcException;
@@ -22,6 +21,7 @@ import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.wire.GarbledFrameException;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.PushHash;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.SectorAnswer;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
@@ -124,7 +124,7 @@ public final class WriteRelay {
         }
         var links = new LinkedHashMap<NodeId, NodeLink>();
         replicas.forEach(node -> links.put(node, nodes.link(node)));
-        var run = new RelayedRun(capabilities, write, Sha256.of(bytes.bytes()), links, sink);
+        var run = new RelayedRun(capabilities, write, PushHash.of(bytes.bytes()), links, sink);
         synchronized (this) {
             waiting.add(run);
         }

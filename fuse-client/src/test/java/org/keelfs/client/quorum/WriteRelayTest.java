@@ -27,7 +27,6 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.crypto.Sha256;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
@@ -38,6 +37,7 @@ import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.PushHash;
 import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
 import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
 import org.keelfs.wire.proto.RelayProto.PushReply;
@@ -134,7 +134,7 @@ final class WriteRelayTest {
         }
 
         private void park(ByteString bytes) {
-            parked.put(Sha256.of(bytes.asReadOnlyByteBuffer()), bytes);
+            parked.put(PushHash.of(bytes.asReadOnlyByteBuffer()), bytes);
         }
 
         private static CompletableFuture<RpcReply> reply(MessageLite body) {

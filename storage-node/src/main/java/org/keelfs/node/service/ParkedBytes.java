@@ -10,10 +10,10 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FairBudget;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.crypto.Sha256;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.PushHash;
 
 /**
  * Pushed runs that wait for their WRITE. A run is kept under its client and under the SHA-256 that
@@ -66,7 +66,7 @@ public final class ParkedBytes {
         bytes.retain();
         try {
             return CompletableFuture.runAsync(
-                    () -> keep(new RunName(subject, Sha256.of(bytes.bytes())), bytes), hashers);
+                    () -> keep(new RunName(subject, PushHash.of(bytes.bytes())), bytes), hashers);
         } catch (RejectedExecutionException e) {
             free(subject, bytes);
             throw new RpcException(RpcStatus.BUSY, "the node stops");
