@@ -9,9 +9,9 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
-import org.keelfs.crypto.Sha256;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.PushHash;
 
 final class ParkedBytesTest {
     @Test
@@ -34,7 +34,7 @@ final class ParkedBytesTest {
             var parked = new ParkedBytes();
             var client = ByteString.copyFromUtf8("client");
             PayloadBuffer bytes = pool.allocate(1 << 20);
-            ByteString hash = Sha256.of(bytes.bytes());
+            ByteString hash = PushHash.of(bytes.bytes());
             Runnable write =
                     () -> {
                         parked.park(client, bytes, Runnable::run).join();
