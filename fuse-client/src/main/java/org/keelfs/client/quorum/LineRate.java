@@ -19,6 +19,12 @@ final class LineRate {
 
     private static final long FLIGHT_NS_MAX = 1_000_000_000L;
 
+    /**
+     * A flight misses the frames that were under way at its start. So it lasts several of their
+     * latencies.
+     */
+    private static final int FLIGHT_LATENCIES = 4;
+
     /** A sample counts for one to two such periods of sending. An idle line forgets nothing. */
     private static final long PERIOD_NS = 5_000_000_000L;
 
@@ -56,12 +62,15 @@ final class LineRate {
         if (sinceNs != null && sentNs - sinceNs < 0) {
             return;
         }
-        if (flightBytes == 0 || sentNs - lastNs > 0 || lastNs - firstNs > FLIGHT_NS_MAX) {
-            endFlight();
+        boolean isLong =
+                lastNs - firstNs > Math.max(FLIGHT_NS_MAX, FLIGHT_LATENCIES * (arrivedNs - sentNs));
+        if (flightBytes == 0 || sentNs - lastNs > 0 || isLong) {
+            flightBytes = 0;
             firstNs = sentNs;
             lastNs = sentNs;
         }
         firstNs = Math.min(firstNs, sentNs);
+        onSending(Math.max(0, arrivedNs - lastNs));
         lastNs = Math.max(lastNs, arrivedNs);
         flightBytes += bytes;
         if (flightBytes >= SAMPLE_BYTES_MIN || lastNs - firstNs >= SAMPLE_NS_MIN) {
@@ -71,13 +80,12 @@ final class LineRate {
 
     /** The next flight has only frames that leave from now on. */
     void beginFlight(long nowNs) {
-        endFlight();
+        flightBytes = 0;
         sinceNs = nowNs;
     }
 
-    private void endFlight() {
-        periodNs += flightBytes == 0 ? 0 : lastNs - firstNs;
-        flightBytes = 0;
+    private void onSending(long ns) {
+        periodNs += ns;
         if (periodNs > PERIOD_NS && best > 0) {
             bestBefore = best;
             best = 0;

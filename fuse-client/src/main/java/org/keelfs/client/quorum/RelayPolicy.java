@@ -35,6 +35,9 @@ final class RelayPolicy {
     /** 2 Mbit/s, for the pushes before the first sample. */
     private static final double FIRST_BYTES_PER_SECOND = 250e3;
 
+    /** Bytes of pushes in flight: 1 Gbit/s for 80 ms. A node parks up to 16 MiB for one client. */
+    private static final int WINDOW_BYTES_MAX = 10 << 20;
+
     private final RelayMode mode;
     private final LineRate rate;
     private int runs;
@@ -75,7 +78,18 @@ final class RelayPolicy {
 
     /** The time for a push. The relay's own reports of progress do not extend it. */
     long deadlineMs(long bytesInFlight) {
-        double line = rate.bytesPerSecond() == 0 ? FIRST_BYTES_PER_SECOND : rate.bytesPerSecond();
-        return PUSH_MS + (long) (SLOWDOWN_MAX * bytesInFlight * 1e3 / line);
+        return PUSH_MS + (long) (SLOWDOWN_MAX * bytesInFlight * 1e3 / assumedRate());
+    }
+
+    /**
+     * A further push begins below this many bytes in flight. The line takes them in a second, so a
+     * deadline stays short.
+     */
+    int windowBytes() {
+        return (int) Math.clamp(assumedRate(), 1, WINDOW_BYTES_MAX);
+    }
+
+    private double assumedRate() {
+        return rate.bytesPerSecond() == 0 ? FIRST_BYTES_PER_SECOND : rate.bytesPerSecond();
     }
 }

@@ -39,9 +39,6 @@ import org.slf4j.LoggerFactory;
 public final class WriteRelay {
     private static final Logger LOG = LoggerFactory.getLogger(WriteRelay.class);
 
-    /** Bytes of pushes in flight: 1 Gbit/s for 80 ms. A node parks up to 16 MiB for one client. */
-    private static final int WINDOW_BYTES = 10 << 20;
-
     /** A node that has failed as a relay or as a target gets its bytes direct for this long. */
     private static final int SHUNNED_S = 30;
 
@@ -87,7 +84,7 @@ public final class WriteRelay {
 
     /** Runs of 1 MiB in flight that keep the relays busy; 0 while nothing is relayed. */
     synchronized int window() {
-        return pushedBytes == 0 ? 0 : WINDOW_BYTES >> 20;
+        return pushedBytes == 0 ? 0 : policy.windowBytes() >> 20;
     }
 
     /**
@@ -155,7 +152,7 @@ public final class WriteRelay {
 
     /** The relay changes with each run, so the nodes' lines share the work. */
     private synchronized @Nullable NextPush next() {
-        if (waiting.isEmpty() || pushedBytes >= WINDOW_BYTES) {
+        if (waiting.isEmpty() || pushedBytes >= policy.windowBytes()) {
             return null;
         }
         RelayedRun run = waiting.remove();

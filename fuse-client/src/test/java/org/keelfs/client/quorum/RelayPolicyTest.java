@@ -100,4 +100,15 @@ final class RelayPolicyTest {
         assertFalse(policy.relays(2 * bytes, false, nowNs));
         assertTrue(relays(), "a short flight may be the burst of a token bucket");
     }
+
+    /** A relay that only reports progress must not use up the 60 s of an operation. */
+    @Test
+    void noRelayHoldsAWriteForHalfAMinute() {
+        assertTrue(policy.deadlineMs(policy.windowBytes() + MIB) < 30_000);
+        for (int megabits : new int[] {2, 20, 1_000}) {
+            send(4, megabits);
+            assertTrue(policy.deadlineMs(policy.windowBytes() + MIB) < 30_000);
+        }
+        assertEquals(10 * MIB, policy.windowBytes());
+    }
 }
