@@ -25,7 +25,7 @@ record PeerBudgets(
     /** Heap for each connection that a process takes. An idle one needs a quarter of this. */
     private static final int CONNECTION_BYTES = 24 << 10;
 
-    /** Each has a TLS handshake of some 50 kB outside of the heap. */
+    /** Each has a TLS handshake of some 50 kB outside of the heap; with QUIC, 700 kB at worst. */
     private static final int STRANGERS_MAX = 512;
 
     /**

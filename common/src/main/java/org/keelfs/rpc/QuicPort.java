@@ -1,6 +1,7 @@
 package org.keelfs.rpc;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelFuture;
@@ -16,13 +17,17 @@ import io.netty.channel.socket.DatagramPacket;
 import io.netty.handler.codec.quic.Quic;
 import io.netty.handler.codec.quic.QuicChannel;
 import io.netty.handler.codec.quic.QuicChannelOption;
+import io.netty.handler.codec.quic.QuicConnectionAddress;
 import io.netty.handler.codec.quic.QuicServerCodecBuilder;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.NetworkInterface;
+import java.net.SocketAddress;
 import java.net.SocketException;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,11 +55,28 @@ final class QuicPort {
 
     private static final int TYPE_INITIAL = 0x80;
 
+    /** The bit of the first byte that marks a long header. Only a handshake has such packets. */
+    private static final int LONG_HEADER = 0x80;
+
+    /** Place of the destination id in a long header, and the length of the ids of this server. */
+    private static final int ID_OFFSET = 6;
+
+    private static final int ID_BYTES = 20;
+
     /** Least pause between two looks at the host's addresses. */
     private static final long SCAN_NS = 1_000_000_000L;
 
     /** Further addresses of the host are served by the wildcard socket. */
     private static final int SOCKETS_MAX = 64;
+
+    /**
+     * Datagrams of one connection's handshake; an honest one needs 4 kB. The codec keeps each piece
+     * that arrives out of order, in up to twenty times its size.
+     */
+    static final int HANDSHAKE_BYTES_MAX = 32 << 10;
+
+    /** Debian's /etc/hosts has this address for the host's own name. No interface lists it. */
+    private static final InetAddress OWN_NAME = InetAddress.ofLiteral("127.0.1.1");
 
     private final RpcTransport transport;
     private final Acceptor acceptor;
@@ -93,8 +115,10 @@ final class QuicPort {
         scannedNs = System.nanoTime();
         try {
             for (InetAddress host :
-                    NetworkInterface.networkInterfaces()
-                            .flatMap(NetworkInterface::inetAddresses)
+                    Stream.concat(
+                                    Stream.of(OWN_NAME),
+                                    NetworkInterface.networkInterfaces()
+                                            .flatMap(NetworkInterface::inetAddresses))
                             .toList()) {
                 if (!host.isLinkLocalAddress()
                         && !sockets.containsKey(host)
@@ -109,12 +133,13 @@ final class QuicPort {
         }
     }
 
-    private ChannelHandler newCodec(QuicSocket udp) {
+    private ChannelHandler newCodec(QuicSocket udp, Map<SocketAddress, Integer> handshakeBytes) {
         if (tokens == null) {
             tokens = new RetryTokens(System::nanoTime);
         }
         return QuicSocket.configure(new QuicServerCodecBuilder())
                 .initialMaxStreamsBidirectional(1)
+                .localConnectionIdLength(ID_BYTES)
                 .tokenHandler(tokens)
                 .sslEngineProvider(
                         connection -> transport.quicTls().server().newEngine(connection.alloc()))
@@ -124,6 +149,12 @@ final class QuicPort {
                         new ChannelInitializer<QuicChannel>() {
                             @Override
                             protected void initChannel(QuicChannel connection) {
+                                SocketAddress id = connection.localAddress();
+                                handshakeBytes.put(id, 0);
+                                var _ =
+                                        connection
+                                                .closeFuture()
+                                                .addListener(_ -> handshakeBytes.remove(id));
                                 Handshake handshake = acceptor.handshakeOf(connection);
                                 handshake.begin(connection, Handshake.LATE);
                                 connection
@@ -154,6 +185,10 @@ final class QuicPort {
     private final class Gate extends ChannelInboundHandlerAdapter {
         private final QuicSocket udp;
         private final boolean wildcard;
+
+        /** Bytes of the datagrams with a long header, by the id of their connection. */
+        private final Map<SocketAddress, Integer> handshakeBytes = new HashMap<>();
+
         private boolean hasCodec;
 
         Gate(QuicSocket udp, boolean wildcard) {
@@ -168,10 +203,30 @@ final class QuicPort {
                     bytes.isReadable()
                             && (bytes.getByte(bytes.readerIndex()) & TYPE_MASK) == TYPE_INITIAL;
             if (initial ? bytes.readableBytes() >= INITIAL_BYTES_MIN && onAttempt(ctx) : hasCodec) {
-                ctx.fireChannelRead(message);
+                pass(ctx, message, bytes);
             } else {
                 bytes.release();
             }
+        }
+
+        /** A connection above its limit gets no further datagram, and ends by its deadline. */
+        private void pass(ChannelHandlerContext ctx, Object message, ByteBuf bytes) {
+            int start = bytes.readerIndex();
+            int length = bytes.readableBytes();
+            if (length < ID_OFFSET + ID_BYTES || (bytes.getByte(start) & LONG_HEADER) == 0) {
+                ctx.fireChannelRead(message);
+                return;
+            }
+            var id =
+                    new QuicConnectionAddress(
+                            ByteBufUtil.getBytes(bytes, start + ID_OFFSET, ID_BYTES));
+            if (handshakeBytes.getOrDefault(id, 0) + length > HANDSHAKE_BYTES_MAX) {
+                bytes.release();
+                return;
+            }
+            ctx.fireChannelRead(message); // The first datagram makes the connection.
+
+            handshakeBytes.computeIfPresent(id, (_, before) -> before + length);
         }
 
         /** Returns whether the socket has a codec now. */
@@ -186,7 +241,7 @@ final class QuicPort {
                 maybeBindAddresses();
             }
             if (!hasCodec) {
-                ctx.pipeline().addLast(newCodec(udp));
+                ctx.pipeline().addLast(newCodec(udp, handshakeBytes));
                 hasCodec = true;
             }
             return true;

@@ -3,6 +3,7 @@ package org.keelfs.rpc;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.channel.ChannelDuplexHandler;
+import io.netty.channel.ChannelException;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelPromise;
@@ -63,8 +64,12 @@ final class QuicSocket extends ChannelDuplexHandler {
     QuicSocket(
             EpollDatagramChannel socket, ByteBufAllocator allocator, Consumer<Throwable> onBroken) {
         this.onBroken = onBroken;
+        try {
+            socket.config().setUdpGro(true);
+        } catch (ChannelException _) {
+            // Linux has GRO since 5.0. QUIC works without it, and a server must start for TCP.
+        }
         socket.config()
-                .setUdpGro(true)
                 .setAllocator(allocator)
                 .setReceiveBufferSize(BUFFER_BYTES)
                 .setSendBufferSize(BUFFER_BYTES)

@@ -278,4 +278,48 @@ final class QuicPortTest {
             }
         }
     }
+
+    /** Scattered bytes of a handshake take twenty times their datagrams in native memory. */
+    @Test
+    void aHandshakeEndsWhenItsDatagramsAreTooMany() throws Exception {
+        var config = RpcConfig.DEFAULT.withConnectTimeoutMs(2_000).withKind(TransportKind.QUIC);
+        try (var threads = Executors.newVirtualThreadPerTaskExecutor();
+                var front = new DatagramSocket(ANY_PORT);
+                var hasty = new RpcTransport(client, config)) {
+            var _ = threads.submit(() -> passWithCopies(front));
+            RpcClient peer = hasty.connect("127.0.0.1", front.getLocalPort(), Role.NODE, 1);
+            assertEquals(RpcStatus.UNREACHABLE, failureOf(peer).status());
+        }
+    }
+
+    /** After the first datagram with a token, the server gets many copies of it. */
+    private Void passWithCopies(DatagramSocket front) throws IOException {
+        SocketAddress inside = null;
+        int copiedBytes = 0;
+        while (true) {
+            var packet = new DatagramPacket(new byte[2000], 2000);
+            front.receive(packet);
+            boolean up = !packet.getSocketAddress().equals(server.address());
+            inside = up ? packet.getSocketAddress() : inside;
+            packet.setSocketAddress(up ? server.address() : inside);
+            front.send(packet);
+            byte[] bytes = packet.getData();
+            while (up
+                    && copiedBytes <= QuicPort.HANDSHAKE_BYTES_MAX
+                    && bytes[7 + bytes[5] + bytes[6 + bytes[5]]] != 0) {
+
+                front.send(packet);
+                copiedBytes += packet.getLength();
+            }
+        }
+    }
+
+    @Test
+    void aServerOnAllAddressesAnswersAtTheLoopbackAddressOfItsName() throws Exception {
+        int port =
+                far.listen(new InetSocketAddress(0), RpcAuthority.STORAGE_NODE, ECHO)
+                        .address()
+                        .getPort();
+        echo(near.connect("127.0.1.1", port, Role.NODE, 1), 1);
+    }
 }
