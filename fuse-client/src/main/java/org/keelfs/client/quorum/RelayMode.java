@@ -17,8 +17,9 @@ public enum RelayMode {
     public static RelayMode parse(String setting) {
         return switch (setting) {
             case "auto" -> AUTO;
-            case "on" -> ON;
-            case "off" -> OFF;
+            // YAML reads a bare on as true, and a bare off as false.
+            case "on", "true" -> ON;
+            case "off", "false" -> OFF;
             default ->
                     throw new IllegalArgumentException(
                             "setting 'relay': '" + setting + "' is none of auto, on and off");
