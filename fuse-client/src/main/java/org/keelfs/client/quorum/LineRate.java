@@ -11,10 +11,12 @@ import org.jspecify.annotations.Nullable;
  * sample, and the best recent sample is the estimate, as in BBR (Cardwell et al., 2016).
  */
 final class LineRate {
-    /** Token buckets let shorter flights pass at any rate. */
-    private static final int SAMPLE_BYTES_MIN = 1 << 20;
+    /**
+     * A token bucket may let so many bytes pass at any rate. A short flight counts without them.
+     */
+    private static final int BURST_BYTES = 2 << 20;
 
-    /** A flight of this duration counts whatever its bytes are. */
+    /** A flight of this duration counts with all its bytes. */
     private static final long SAMPLE_NS_MIN = 100_000_000;
 
     private static final long FLIGHT_NS_MAX = 1_000_000_000L;
@@ -48,11 +50,11 @@ final class LineRate {
      * Otherwise one late answer would stay the estimate of a client that writes only short runs.
      */
     double burstBytesPerSecond() {
-        return Math.max(bytesPerSecond(), flightBytesPerSecond());
+        return Math.max(bytesPerSecond(), rateOf(flightBytes));
     }
 
-    private double flightBytesPerSecond() {
-        return flightBytes * 1e9 / Math.max(1, lastNs - firstNs);
+    private double rateOf(long bytes) {
+        return bytes * 1e9 / Math.max(1, lastNs - firstNs);
     }
 
     /**
@@ -73,8 +75,10 @@ final class LineRate {
         onSending(Math.max(0, arrivedNs - lastNs));
         lastNs = Math.max(lastNs, arrivedNs);
         flightBytes += bytes;
-        if (flightBytes >= SAMPLE_BYTES_MIN || lastNs - firstNs >= SAMPLE_NS_MIN) {
-            best = Math.max(best, flightBytesPerSecond());
+        if (lastNs - firstNs >= SAMPLE_NS_MIN) {
+            best = Math.max(best, rateOf(flightBytes));
+        } else if (flightBytes >= BURST_BYTES * 3 / 2) {
+            best = Math.max(best, rateOf(flightBytes - BURST_BYTES));
         }
     }
 

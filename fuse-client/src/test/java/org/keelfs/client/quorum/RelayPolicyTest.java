@@ -35,9 +35,9 @@ final class RelayPolicyTest {
     }
 
     @Test
-    void theFirstAnswerDecides() {
+    void theFirstRunDecides() {
         assertFalse(relays());
-        send(1, 200);
+        send(3, 200);
         assertEquals(0, directRuns(2 * RelayPolicy.CYCLE_RUNS));
     }
 
@@ -58,7 +58,7 @@ final class RelayPolicyTest {
 
     @Test
     void aFastLineOutlastsBusyMomentsButNotASlowerLine() {
-        send(1, 10_000);
+        send(3, 10_000);
         send(100, 500);
         assertFalse(relays());
         send(400, 200);
@@ -110,5 +110,14 @@ final class RelayPolicyTest {
             assertTrue(policy.deadlineMs(policy.windowBytes() + MIB) < 30_000);
         }
         assertEquals(10 * MIB, policy.windowBytes());
+    }
+
+    /** The shaper lets the first 10 ms of 1 Gbit/s pass at once. */
+    @Test
+    void aBurstOfAWholeRunIsNoFastLine() {
+        rate.onDelivered(MIB, 0, 2_000_000);
+        rate.onDelivered(MIB, 0, 7_000_000);
+        rate.onDelivered(MIB, 0, 15_000_000);
+        assertTrue(relays());
     }
 }
