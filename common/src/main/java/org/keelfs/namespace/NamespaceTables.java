@@ -56,9 +56,9 @@ public interface NamespaceTables {
 
     void deleteChunkAt(InodeId inode, long index);
 
-    /** The chunk at this index of the file, or null. */
+    /** The chunk at this index of the file, or null. A peer may name any index. */
     default @Nullable ChunkId chunkAt(InodeId inode, long index) {
-        ChunkMapEntry position = mapEntryAt(inode, index);
+        ChunkMapEntry position = index < 0 ? null : mapEntryAt(inode, index);
         return position == null || present(inode, List.of(position)).isEmpty()
                 ? null
                 : position.chunk();

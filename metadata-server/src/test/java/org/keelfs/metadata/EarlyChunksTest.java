@@ -117,9 +117,20 @@ class EarlyChunksTest {
         assertEquals(Errno.ESTALE.number(), a.layout(file, 0, true, 0).getErrno());
     }
 
+    @Test
+    void aSpareChunkAtANegativeIndexIsRefused() {
+        assertEquals(Errno.EINVAL.number(), spare(file, -1).getErrno());
+        assertEquals(0, chunks());
+    }
+
     private Layout spare(long number) {
+        return spare(number, 0);
+    }
+
+    private Layout spare(long number, long index) {
         var want =
                 LayoutWant.newBuilder()
+                        .setChunkIndex(index)
                         .setInode(number)
                         .setWrite(true)
                         .setSpare(true)
