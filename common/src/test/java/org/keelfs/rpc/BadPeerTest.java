@@ -284,6 +284,8 @@ class BadPeerTest {
             }
             // Two event loops may take neighbours in another order.
             assertEnds(idle.getFirst());
+            // A QUIC client would overtake the backlog of the TCP port, and then be the oldest.
+            await().until(() -> idle.stream().filter(BadPeerTest::isOpen).count() == 7);
             callGood();
             other.setSoTimeout(100);
             assertThrows(SocketTimeoutException.class, () -> other.getInputStream().read());
@@ -507,6 +509,15 @@ class BadPeerTest {
             throw new AssertionError("the connection was not closed", e);
         } catch (IOException e) {
             assertTrue(e.getMessage() != null);
+        }
+    }
+
+    private static boolean isOpen(Socket silent) {
+        try {
+            silent.setSoTimeout(1);
+            return silent.getInputStream().read() >= 0;
+        } catch (IOException e) {
+            return e instanceof SocketTimeoutException;
         }
     }
 }
