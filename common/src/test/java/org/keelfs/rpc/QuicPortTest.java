@@ -38,7 +38,7 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.StatfsRequest;
 
-/** What only QUIC has. The other tests of this package run on both transports. */
+/** Features of QUIC alone. The other tests of this package run on both transports. */
 @Timeout(60)
 final class QuicPortTest {
     private static final long TIMEOUT_MS = 20_000;

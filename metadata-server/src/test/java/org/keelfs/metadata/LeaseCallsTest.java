@@ -86,7 +86,7 @@ final class LeaseCallsTest {
         a.renew(true);
         assertEquals(0, a.lookup(a.root, "g").getErrno());
         server.registerNodes(3);
-        // It says that it still knows its state of the chunk: the epoch recorded OPEN goes on.
+        // The mount still knows its state of the chunk: the epoch recorded OPEN goes on.
         assertEquals(before.getEpoch(), a.layout(file, 0, true, before.getEpoch()).getEpoch());
         Layout forgot = a.layout(file, 0, true, 0);
         assertTrue(forgot.getEpoch() > before.getEpoch());
