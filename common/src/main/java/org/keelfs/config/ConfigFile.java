@@ -229,7 +229,7 @@ public final class ConfigFile {
         Class<?> type = component.getType();
         try {
             if (type == String.class) {
-                return text;
+                return chosen(given, List.of(setting(component).oneOf()));
             } else if (isNumber(component)) {
                 long number = inRange(given, unit, setting(component));
                 return type == int.class ? (Object) Math.toIntExact(number) : (Object) number;
@@ -246,6 +246,19 @@ public final class ConfigFile {
                     ": " + (unit == null ? "bad value '" + text + "'" : e.getMessage()));
         }
         throw new IllegalStateException("no settings of " + type);
+    }
+
+    private static String chosen(Given given, List<String> choices) {
+        if (choices.isEmpty()) {
+            return given.text;
+        }
+        // YAML reads a bare on as true, and a bare off as false.
+        String word = Map.of("true", "on", "false", "off").getOrDefault(given.text, given.text);
+        if (!choices.contains(word)) {
+            throw given.refused(
+                    " must be one of " + String.join(", ", choices) + ", not " + given.text);
+        }
+        return word;
     }
 
     private static boolean isNumber(RecordComponent component) {

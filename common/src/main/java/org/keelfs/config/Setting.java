@@ -18,6 +18,9 @@ public @interface Setting {
     /** Default value as it would stand in the file. An empty text means "none". */
     String value() default REQUIRED;
 
+    /** The values of a text; empty: any. */
+    String[] oneOf() default {};
+
     /** Least value of a number, in the unit of the component. */
     long min() default 0;
 

@@ -169,7 +169,18 @@ public final class RpcTransport implements AutoCloseable {
      */
     public RpcServer listen(InetSocketAddress address, RpcAuthority authority, RpcHandler handler)
             throws IOException {
-        var server = new ServerPort(this, address, new Acceptor(this, authority, handler));
+        return listen(address, authority, handler, true);
+    }
+
+    /**
+     * The same with a choice of protocols.
+     *
+     * @param quic whether a port for clients also listens by UDP
+     */
+    public RpcServer listen(
+            InetSocketAddress address, RpcAuthority authority, RpcHandler handler, boolean quic)
+            throws IOException {
+        var server = new ServerPort(this, address, new Acceptor(this, authority, handler), quic);
         open.add(server);
         return server;
     }

@@ -25,7 +25,8 @@ final class ServerPort implements RpcServer {
     private final Channel listening;
     private final @Nullable QuicPort quic;
 
-    ServerPort(RpcTransport transport, InetSocketAddress address, Acceptor acceptor)
+    ServerPort(
+            RpcTransport transport, InetSocketAddress address, Acceptor acceptor, boolean takesQuic)
             throws IOException {
         this.transport = transport;
         this.acceptor = acceptor;
@@ -39,7 +40,7 @@ final class ServerPort implements RpcServer {
                             "");
             try {
                 // QUIC's native library loads only where that of epoll does.
-                if (acceptor.takesClients() && Epoll.isAvailable()) {
+                if (takesQuic && acceptor.takesClients() && Epoll.isAvailable()) {
                     udp = listenByUdp(address.getAddress(), tcp);
                 }
                 break;

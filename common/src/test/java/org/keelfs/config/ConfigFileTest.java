@@ -27,6 +27,13 @@ class ConfigFileTest {
             @Setting(doc = "Size", value = "4K", max = Long.MAX_VALUE) long bufferBytes,
             @Setting(doc = "Time", value = "14d") int scrubDays) {}
 
+    record Choice(
+            @Setting(
+                            doc = "Mode",
+                            value = "auto",
+                            oneOf = {"auto", "on", "off"})
+                    String relay) {}
+
     @TempDir Path dir;
 
     private Path file(String text) throws IOException {
@@ -169,5 +176,23 @@ class ConfigFileTest {
     void defaultsAreDescribedWithTheirDocumentation() {
         String text = ConfigFile.describe(Sample.class);
         assertTrue(text.contains("# Term (0s to 1m)\n# lease-term: 30s"), text);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"auto", "on", "off"})
+    void aChoiceNeedsNoQuotes(String word) throws IOException {
+        assertEquals(word, ConfigFile.load(file("relay: " + word), Choice.class, Map.of()).relay());
+    }
+
+    @Test
+    void aBadChoiceOnTheCommandLineIsNotBlamedOnTheFile() throws IOException {
+        Path file = file("relay: on");
+        var refused =
+                assertThrows(
+                        ConfigException.class,
+                        () -> ConfigFile.load(file, Choice.class, Map.of(), Map.of("relay", "x")));
+        assertEquals(
+                "command line: setting 'relay' must be one of auto, on, off, not x",
+                refused.getMessage());
     }
 }

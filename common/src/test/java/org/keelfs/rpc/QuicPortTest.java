@@ -322,4 +322,15 @@ final class QuicPortTest {
                         .getPort();
         echo(near.connect("127.0.1.1", port, Role.NODE, 1), 1);
     }
+
+    @Test
+    void aServerWithoutQuicLeavesItsUdpPortAlone() throws Exception {
+        try (var other = new DatagramSocket(ANY_PORT)) {
+            var taken = new InetSocketAddress(LOOPBACK, other.getLocalPort());
+            assertThrows(
+                    BindException.class, () -> far.listen(taken, RpcAuthority.STORAGE_NODE, ECHO));
+            assertEquals(
+                    taken, far.listen(taken, RpcAuthority.STORAGE_NODE, ECHO, false).address());
+        }
+    }
 }

@@ -68,7 +68,9 @@ public final class RunningServer implements AutoCloseable {
             monitoring.start(leadership);
             var port = new InetSocketAddress(config.host(), config.port());
             RpcServer server =
-                    open.add(transport.listen(port, RpcAuthority.METADATA_SERVER, leadership));
+                    open.add(
+                            transport.listen(
+                                    port, RpcAuthority.METADATA_SERVER, leadership, config.quic()));
             address = server.address();
             leadership.onListening(server);
             open.add(authority).start(leadership, this::readIdentity, _ -> renewCertificate());

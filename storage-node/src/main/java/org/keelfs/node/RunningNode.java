@@ -152,7 +152,8 @@ public final class RunningNode implements AutoCloseable {
                     transport.listen(
                             new InetSocketAddress(config.host(), config.port()),
                             RpcAuthority.STORAGE_NODE,
-                            this::onRequest);
+                            this::onRequest,
+                            config.quic());
             this.metrics = metrics(store, index, pool, scrubber, files.errors());
             RpcMetrics.register(transport.statistics(), metrics);
             if (config.metricsPort() >= 0) {

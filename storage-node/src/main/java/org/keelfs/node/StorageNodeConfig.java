@@ -23,6 +23,8 @@ public record StorageNodeConfig(
         @Setting(doc = "Port to listen on; 0 for a free one", value = "0", max = 65_535) int port,
         @Setting(doc = "Address that clients are told; empty: the one listened on", value = "")
                 String advertisedHost,
+        @Setting(doc = "Also listen by UDP, for clients that use QUIC", value = "true")
+                boolean quic,
         @Setting(
                         doc = "Replicas of a chunk go to different racks where there are any",
                         value = "rack1")

@@ -1,5 +1,6 @@
 package org.keelfs.cli.cluster;
 
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -61,11 +62,19 @@ public final class ClusterCommand {
                         "Rack of this host: the failure domain of its nodes, and where its mounts read first.")
         String rack = "";
 
+        /** A node with a longer name could not register (metadata.proto). */
+        private static final int RACK_BYTES_MAX = 255;
+
         ConfigFiles files() {
             return new ConfigFiles(InstallPaths.of(dir));
         }
 
         Services services() {
+            if (rack.getBytes(StandardCharsets.UTF_8).length > RACK_BYTES_MAX) {
+                throw new CliException(
+                        ExitCode.USAGE,
+                        "the name of a rack has at most " + RACK_BYTES_MAX + " bytes");
+            }
             InstallPaths paths = InstallPaths.of(dir);
             for (Path disk : disks) {
                 // The store is given to the user of the nodes, with all that is in it.

@@ -4,7 +4,6 @@ import java.io.IOException;
 import org.keelfs.client.quorum.ClientLocation;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
-import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.TlsIdentity;
@@ -26,7 +25,7 @@ final class ClientNetwork {
     static NodeConnections nodes(RpcTransport transport, QuorumConfig quorum, MountConfig config) {
         return new NodeConnections(
                 (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
-                quorum.withRelay(RelayMode.parse(config.relay())),
+                quorum.withRelay(config.relayMode()),
                 new ClientLocation(Host.name(), config.rack()));
     }
 }

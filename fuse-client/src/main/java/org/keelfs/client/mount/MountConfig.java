@@ -2,7 +2,7 @@ package org.keelfs.client.mount;
 
 import java.nio.file.Path;
 import java.util.EnumSet;
-import java.util.Objects;
+import java.util.Locale;
 import java.util.Set;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.data.DataConfig;
@@ -49,10 +49,19 @@ public record MountConfig(
         @Setting(
                         doc =
                                 "Send a large write to one replica, which passes it on: auto (on a slow line), on or off",
-                        value = "auto")
+                        value = "auto",
+                        oneOf = {"auto", "on", "off"})
                 String relay,
-        @Setting(doc = "Adapter to the kernel: kernel or jnr", value = "kernel") String adapter,
-        @Setting(doc = "Protocol for all connections: tcp or quic", value = "tcp") String transport,
+        @Setting(
+                        doc = "Adapter to the kernel: kernel or jnr",
+                        value = "kernel",
+                        oneOf = {"kernel", "jnr"})
+                String adapter,
+        @Setting(
+                        doc = "Protocol for all connections: tcp or quic",
+                        value = "tcp",
+                        oneOf = {"tcp", "quic"})
+                String transport,
         @Setting(doc = "Let other users in (allow_other)", value = "true") boolean allowOther,
         @Setting(doc = "POSIX access control lists", value = "true") boolean acl,
         @Setting(doc = "Mount read-only", value = "false") boolean ro,
@@ -124,20 +133,12 @@ public record MountConfig(
         return nodiratime ? AccessRule.NOT_OF_DIRECTORIES : AccessRule.ALL;
     }
 
-    public MountConfig {
-        if (TransportKind.named(transport) == null) {
-            throw new IllegalArgumentException(
-                    "setting 'transport': '" + transport + "' is neither tcp nor quic");
-        }
-        var _ = RelayMode.parse(relay);
-        if (!adapter.equals("kernel") && !adapter.equals("jnr")) {
-            throw new IllegalArgumentException(
-                    "setting 'adapter': '" + adapter + "' is neither kernel nor jnr");
-        }
+    TransportKind transportKind() {
+        return TransportKind.valueOf(transport.toUpperCase(Locale.ROOT));
     }
 
-    TransportKind transportKind() {
-        return Objects.requireNonNull(TransportKind.named(transport));
+    RelayMode relayMode() {
+        return RelayMode.valueOf(relay.toUpperCase(Locale.ROOT));
     }
 
     /** The limits of the data path, for a volume with chunks of this size. */
