@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -188,7 +189,9 @@ final class SharedHistoryTest {
         var _ =
                 cluster.inBackground(
                         command.formatted(
-                                String.join(" ", enter),
+                                enter.stream()
+                                        .map(word -> "'" + word + "'")
+                                        .collect(Collectors.joining(" ")),
                                 keelfs,
                                 socket,
                                 cluster.directory(),
