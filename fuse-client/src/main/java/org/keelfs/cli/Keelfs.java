@@ -55,6 +55,9 @@ public class Keelfs {
         command.ifPresentOrElse(
                 commandLine::addSubcommand,
                 () -> commandLine.addSubcommand("completion", new GenerateCompletion()));
+        if (command.isEmpty()) {
+            CommandGroups.install(commandLine);
+        }
         commandLine.setExecutionStrategy(Keelfs::runLast);
         commandLine.setParameterExceptionHandler(ErrorPrinter::onUsage);
         commandLine.setExecutionExceptionHandler(ErrorPrinter::onExecution);

@@ -280,4 +280,20 @@ final class KeelfsTest {
             assertEquals(0, left.count());
         }
     }
+
+    @Test
+    void theHelpListsEachCommandOnceBelowItsTask() {
+        var all = Keelfs.commandLine("");
+        String help = all.getUsageMessage();
+        assertTrue(help.contains("\nMonitor:\n  status "), help);
+        all.getSubcommands()
+                .forEach(
+                        (name, command) ->
+                                assertEquals(
+                                        command.getCommandSpec().usageMessage().hidden() ? 0 : 1,
+                                        help.lines()
+                                                .filter(line -> line.startsWith("  " + name + " "))
+                                                .count(),
+                                        name + " in CommandGroups"));
+    }
 }

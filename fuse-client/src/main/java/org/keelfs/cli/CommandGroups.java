@@ -1,0 +1,58 @@
+package org.keelfs.cli;
+
+import java.util.List;
+import picocli.CommandLine;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.Model.UsageMessageSpec;
+
+/** The list of commands in {@code keelfs --help}, grouped by task. */
+final class CommandGroups {
+    /** The names of commands are separated by spaces. */
+    private record TaskGroup(String title, String names) {}
+
+    private static final List<TaskGroup> GROUPS =
+            List.of(
+                    new TaskGroup("Set up a cluster", "cluster volume config"),
+                    new TaskGroup("Mount and export", "mount umount nfs block"),
+                    new TaskGroup("Use files without a mount", "put get ls batch export import"),
+                    new TaskGroup("Log in", "login logout whoami"),
+                    new TaskGroup("Manage people and rights", "user group role host access audit"),
+                    new TaskGroup(
+                            "Keep and restore old versions", "snapshot versions restore watch"),
+                    new TaskGroup("Limit and save space", "du quota pack layout"),
+                    new TaskGroup("Monitor", "status dashboard top waits bench debug"),
+                    new TaskGroup("Maintain and repair", "node metadata heal fsck"),
+                    new TaskGroup("Run servers by hand", "coord metadata-server storage-node pki"),
+                    new TaskGroup("Set up the shell", "completion"));
+
+    /** Fits the indent, the longest name and a gap. */
+    private static final int NAME_COLUMNS = 19;
+
+    private CommandGroups() {}
+
+    /** Replaces the list in the help of this command, but not in that of its subcommands. */
+    static void install(CommandLine root) {
+        var sections = root.getHelpSectionMap();
+        sections.remove(UsageMessageSpec.SECTION_KEY_COMMAND_LIST_HEADING);
+        sections.put(UsageMessageSpec.SECTION_KEY_COMMAND_LIST, CommandGroups::render);
+    }
+
+    private static String render(Help help) {
+        var text = new StringBuilder();
+        int width = help.commandSpec().usageMessage().width();
+        for (TaskGroup group : GROUPS) {
+            var table =
+                    Help.TextTable.forColumns(
+                            help.colorScheme(),
+                            new Help.Column(NAME_COLUMNS, 2, Help.Column.Overflow.SPAN),
+                            new Help.Column(width - NAME_COLUMNS, 0, Help.Column.Overflow.WRAP));
+            for (String name : group.names.split(" ")) {
+                if (help.subcommands().get(name) instanceof Help command) {
+                    table.addRowValues(name, command.commandSpec().usageMessage().description()[0]);
+                }
+            }
+            text.append("%n%s:%n%s".formatted(group.title, table));
+        }
+        return text + "%n`keelfs COMMAND --help` explains a command.%n".formatted();
+    }
+}
