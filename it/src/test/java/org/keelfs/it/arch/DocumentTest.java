@@ -22,6 +22,8 @@ import org.junit.jupiter.api.Test;
 final class DocumentTest {
     private static final int LINE_MAX = 100;
     private static final int README_WORDS_MAX = 900;
+    private static final int OVERVIEW_WORDS_MAX = 4000; // twenty minutes of reading
+    private static final String OVERVIEW = "docs/DESIGN.md";
     private static final List<String> SOURCES =
             List.of(
                     "common/src",
@@ -63,7 +65,51 @@ final class DocumentTest {
 
     @Test
     void theDesignNamesTypesThatExist() {
-        eachMatch(TYPE, "docs/DESIGN.md"::equals, (_, type) -> typeExists(type));
+        eachMatch(TYPE, DocumentTest::isDesign, (_, type) -> typeExists(type));
+    }
+
+    private static boolean isDesign(String file) {
+        return file.equals(OVERVIEW) || file.startsWith("docs/design/");
+    }
+
+    private static List<String> linesOfTheDesign() throws IOException {
+        List<String> lines = new ArrayList<>();
+        for (String file : FILES.keySet()) {
+            if (isDesign(file)) {
+                lines.addAll(Files.readAllLines(ROOT.resolve(file)));
+            }
+        }
+        return lines;
+    }
+
+    private static List<String> titlesOfTheDesign() throws IOException {
+        return HEADING.matcher(String.join("\n", linesOfTheDesign()))
+                .results()
+                .map(heading -> heading.group(1))
+                .toList();
+    }
+
+    /** The code cites a section by its title alone, and a reader looks for it in the overview. */
+    @Test
+    void eachTitleOfTheDesignIsUniqueAndInTheOverview() throws IOException {
+        String overview = FILES.getOrDefault(OVERVIEW, "");
+        List<String> titles = titlesOfTheDesign();
+        for (String title : titles) {
+            if (titles.indexOf(title) != titles.lastIndexOf(title)) {
+                complaints.add("twice: " + title);
+            }
+            if (!overview.contains("# " + title + "\n")
+                    && !overview.contains("[" + title + "](design/")) {
+                complaints.add("not in the overview: " + title);
+            }
+        }
+        assertEquals("", String.join("\n", complaints));
+    }
+
+    @Test
+    void theOverviewStaysShort() {
+        long words = WORD.matcher(FILES.getOrDefault(OVERVIEW, "")).results().count();
+        assertTrue(words <= OVERVIEW_WORDS_MAX, OVERVIEW + " has " + words + " words");
     }
 
     @Test
@@ -132,9 +178,9 @@ final class DocumentTest {
     }
 
     @Test
-    void sectionsThatAreCitedExist() {
-        String design = FILES.getOrDefault("docs/DESIGN.md", "");
-        eachMatch(SECTION, _ -> true, (_, title) -> design.contains("\n## " + title + "\n"));
+    void sectionsThatAreCitedExist() throws IOException {
+        List<String> titles = titlesOfTheDesign();
+        eachMatch(SECTION, _ -> true, (_, title) -> titles.contains(title));
     }
 
     @Test
@@ -149,7 +195,7 @@ final class DocumentTest {
 
     @Test
     void linesOfTheDesignFitAScreen() throws IOException {
-        for (String line : Files.readAllLines(ROOT.resolve("docs/DESIGN.md"))) {
+        for (String line : linesOfTheDesign()) {
             if (line.length() > LINE_MAX) {
                 complaints.add(line);
             }
