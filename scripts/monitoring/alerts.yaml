@@ -41,6 +41,12 @@ groups:
       - alert: KeelfsDiskErrors
         expr: keelfs_node_disk_errors > 0
         annotations: { summary: "Disk errors of {{ $labels.node }}: {{ $value }}" }
+      - alert: KeelfsNodeLogError
+        expr: time() - keelfs_node_last_error_timestamp_seconds < 600
+        annotations: { summary: "Storage node {{ $labels.node }} logged an error: look for ERROR in its log" }
+      - alert: KeelfsMetadataServerLogError
+        expr: time() - keelfs_metadata_member_last_error_timestamp_seconds < 600
+        annotations: { summary: "Metadata server {{ $labels.server }} logged an error: look for ERROR in its log" }
       - alert: KeelfsSlowNode
         expr: >
           keelfs_node_fsync_p99_seconds > 0.02

@@ -10,6 +10,8 @@
   </appender>
   <!-- The last lines, for `keelfs debug collect`. -->
   <appender name="RECENT" class="org.keelfs.process.RecentLog"/>
+  <!-- For the alert about errors. -->
+  <appender name="LAST_ERROR" class="org.keelfs.process.LastLogError"/>
   <logger name="io.netty" level="WARN"/>
   <!-- A host without a network card is no fault. -->
   <logger name="io.netty.util.internal.MacAddressUtil" level="ERROR"/>
@@ -17,6 +19,7 @@
   <logger name="org.apache.ratis" level="${KEELFS_RAFT_LOG_LEVEL:-ERROR}"/>
   <root level="${KEELFS_LOG_LEVEL:-${keelfs.log.level:-INFO}}">
     <appender-ref ref="STDERR"/>
+    <appender-ref ref="LAST_ERROR"/>
     <appender-ref ref="RECENT"/>
   </root>
 </configuration>

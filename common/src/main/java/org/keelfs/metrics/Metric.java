@@ -81,6 +81,14 @@ public enum Metric {
     NODE_FSYNC_P99(
             "keelfs_node_fsync_p99_seconds", "Recent p99 fsync latency of the node's log", "node"),
     NODE_DISK_ERRORS("keelfs_node_disk_errors", "Reads that failed since the node's start", "node"),
+    NODE_LAST_ERROR(
+            "keelfs_node_last_error_timestamp_seconds",
+            "Time of the last error in the node's log, seconds since 1970; 0: none",
+            "node"),
+    MEMBER_LAST_ERROR(
+            "keelfs_metadata_member_last_error_timestamp_seconds",
+            "Time of the last error in the metadata server's log, seconds since 1970; 0: none",
+            "server"),
     NODE_CLOCK(
             "keelfs_node_clock_ahead_seconds",
             "Clock skew: the clock of the node minus that of the server",

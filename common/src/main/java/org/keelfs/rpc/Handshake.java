@@ -36,7 +36,7 @@ final class Handshake extends ChannelInboundHandlerAdapter {
      * Version of the protocol. Peers of another version are refused. Raise it with every change of
      * a message.
      */
-    static final int VERSION = 11;
+    static final int VERSION = 12;
 
     static final String LATE = "no handshake in time";
 

@@ -14,6 +14,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.raft.MemberChanges;
 import org.keelfs.metadata.raft.RaftMember;
 import org.keelfs.metadata.raft.RatisLog;
+import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
@@ -247,6 +248,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                         .setMember(self())
                         .setLeader(membership == null)
                         .setDiskFull(parts.disk().isFull())
+                        .setLastErrorMs(LastLogError.timeMs())
                         .build());
     }
 

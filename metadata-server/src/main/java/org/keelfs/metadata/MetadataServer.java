@@ -6,6 +6,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.Daemon;
 import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.LastLogError;
 import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +33,7 @@ public final class MetadataServer implements Daemon {
         MetadataConfig config = ConfigFile.load(file, MetadataConfig.class);
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
+        LastLogError.keepIn(config.dataDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         CountDownLatch stop = new CountDownLatch(1);
         CountDownLatch stopped = new CountDownLatch(1);

@@ -40,6 +40,7 @@ import org.keelfs.node.store.HolePuncher;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreLock;
 import org.keelfs.process.Diagnosis;
+import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcCaller;
@@ -256,6 +257,7 @@ public final class RunningNode implements AutoCloseable {
                 .setDamagedSectors(index.damagedSectorCount())
                 .setRepairedSectors(index.repairedSectorCount())
                 .setDiskErrors(errors.count())
+                .setLastErrorMs(LastLogError.timeMs())
                 .setDiskFailing(errors.isFailing())
                 .addAllUnreadable(index.unreadableChunks(MessageLimits.UNREADABLE_CHUNKS_MAX));
     }

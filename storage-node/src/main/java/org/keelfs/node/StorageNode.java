@@ -10,6 +10,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.Daemon;
 import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.LastLogError;
 import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,6 +45,7 @@ public final class StorageNode implements Daemon {
         var config = ConfigFile.load(configFile, StorageNodeConfig.class);
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
+        LastLogError.keepIn(config.dataDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         var stop = new CountDownLatch(1);
         var stopped = new CountDownLatch(1);

@@ -1,12 +1,18 @@
 package org.keelfs.it.monitor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -75,6 +81,70 @@ final class GroupMonitoringTest {
             assertHas("Location: https://" + leader + "/", get(follower, "/history", ""));
             assertHas("keelfs_metadata_leader 0.0", get(follower, "/metrics", ""));
             assertHas("follower", cluster.admin("metadata", "list").orThrow());
+        }
+    }
+
+    /** A server logs an error when SIGHUP finds no certificate. */
+    private static void provokeError(Cluster cluster, String server) throws IOException {
+        Path config = cluster.config(server);
+        Path certificate = config.resolveSibling(ConfigFiles.setting(config, "cert"));
+        Path away = Files.move(certificate, certificate.resolveSibling("away"));
+        cluster.signal(server, "HUP");
+        Cluster.await(
+                SHELL,
+                "an error of " + server,
+                () -> cluster.log(server).contains("SIGHUP: nothing changes"));
+        Files.move(away, certificate);
+    }
+
+    private static void awaitErrorAlert(Cluster cluster, String leader, String server) {
+        var alert =
+                Pattern.compile("ALERT: .*" + server + "\\)? logged an error at .* on 127.0.0.1");
+        Cluster.await(
+                SHELL,
+                "the alert about " + server,
+                () -> alert.matcher(cluster.log(leader)).find());
+    }
+
+    @Test
+    void anErrorOfAnyServerCausesAnAlertAlsoJustBeforeACrash() throws IOException {
+        try (Cluster cluster =
+                Cluster.builder()
+                        .metadata(3)
+                        .nodes(1)
+                        .replicas(1)
+                        .start(directory.resolve("run"))) {
+            String leader = cluster.servers().leader();
+            List<String> followers =
+                    cluster.servers().members().stream()
+                            .filter(name -> !name.equals(leader))
+                            .toList();
+            assertFalse(cluster.log(leader).contains("logged an error"), cluster.log(leader));
+            for (String server : List.of("node1", leader, followers.getFirst())) {
+                provokeError(cluster, server);
+                awaitErrorAlert(cluster, leader, server);
+            }
+            assertHas("healthy", cluster.admin("status").orThrow());
+
+            // No leader runs, so only the file can bring this error past the crash.
+            String crashing = followers.getLast();
+            cluster.kill9(leader);
+            cluster.stop(followers.getFirst());
+            provokeError(cluster, crashing);
+            cluster.kill9(crashing);
+            cluster.up();
+            String next = cluster.servers().leader();
+            awaitErrorAlert(cluster, next, crashing);
+            String logs =
+                    cluster.servers().members().stream()
+                            .map(cluster::log)
+                            .collect(Collectors.joining());
+            assertEquals(
+                    1,
+                    logs.lines()
+                            .filter(line -> line.matches(".*ALERT: .*node1\\) logged.*"))
+                            .count(),
+                    logs);
         }
     }
 }

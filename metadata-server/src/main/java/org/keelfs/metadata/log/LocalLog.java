@@ -206,7 +206,7 @@ public final class LocalLog implements MetadataLog {
     }
 
     /** The server is stopping. This is no failure of the store. */
-    private static final class StoreIsClosed extends IllegalStateException {
+    public static final class StoreIsClosed extends IllegalStateException {
         private static final long serialVersionUID = 1L;
 
         StoreIsClosed() {

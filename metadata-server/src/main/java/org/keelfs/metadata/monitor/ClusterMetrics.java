@@ -72,6 +72,8 @@ public record ClusterMetrics(Monitor monitor) {
         meters.gauges(
                 Metric.MEMBER_UP, () -> members(each -> ClusterHealth.isSilent(each) ? 0 : 1));
         meters.gauges(Metric.MEMBER_LAG, () -> members(MemberStatus::getLagEntries));
+        meters.gauges(Metric.MEMBER_LAST_ERROR, () -> members(each -> each.getLastErrorMs() / 1e3));
+        meters.gauges(Metric.NODE_LAST_ERROR, () -> nodes(node -> node.getLastErrorMs() / 1e3));
         meters.gauges(Metric.NODE_UP, () -> nodes(node -> node.getAlive() ? 1 : 0));
         meters.gauges(Metric.NODE_THROUGHPUT, () -> nodes(NodeStatus::getBytesPerSecond));
         meters.gauges(Metric.NODE_FSYNC_P99, () -> nodes(node -> node.getSyncP99Us() / 1e6));

@@ -114,6 +114,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         List<Concern> concerns = new ArrayList<>(new ClusterHealth(now).concerns());
         concerns.addAll(rows.auditAlerts(nowMs));
         concerns.addAll(QuotaReport.alerts(now));
+        concerns.addAll(LogErrorAlerts.of(now, nowMs));
         List<Alert> due = alerts.onConcerns(concerns, nowMs);
         if (!due.isEmpty()) {
             saveAlerts();

@@ -19,6 +19,7 @@ import org.keelfs.wire.MessageLimits;
  * @param diskFailing whether there were so many errors that the disk has to be replaced
  * @param syncs times to sync its log
  * @param certificateUntilMs end of its certificate, milliseconds since 1970; 0: unknown
+ * @param lastErrorMs time of the last error in its log, by its own clock; 0: none
  * @param unreadable some chunks with damaged sectors; null: the node has not told yet
  */
 public record NodeReport(
@@ -33,11 +34,12 @@ public record NodeReport(
         boolean diskFailing,
         Latencies syncs,
         long certificateUntilMs,
+        long lastErrorMs,
         @Nullable Set<ChunkId> unreadable) {
     /** Of a node that has just started. */
     public static NodeReport started(long totalBytes, long freeBytes, long chunks) {
         return new NodeReport(
-                totalBytes, freeBytes, chunks, 0, 0, 0, 0, 0, false, Latencies.NONE, 0, null);
+                totalBytes, freeBytes, chunks, 0, 0, 0, 0, 0, false, Latencies.NONE, 0, 0, null);
     }
 
     /** Whether the node has told which sectors it cannot read. */

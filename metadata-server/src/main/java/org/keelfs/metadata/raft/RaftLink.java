@@ -64,7 +64,7 @@ public final class RaftLink implements RaftServerRpc {
      *
      * @param index of the last entry that it has confirmed
      */
-    record Heard(long atNs, long index, boolean diskFull) {}
+    record Heard(long atNs, long index, boolean diskFull, long lastErrorMs) {}
 
     private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
     private final Map<String, RpcClient> clients = new ConcurrentHashMap<>();
@@ -159,8 +159,13 @@ public final class RaftLink implements RaftServerRpc {
     private void onHeard(RaftRpcRequestProto header, RaftReply answer, long index) {
         heard.merge(
                 RaftPeerId.valueOf(header.getReplyId()),
-                new Heard(System.nanoTime(), index, answer.getDiskFull()),
-                (old, now) -> new Heard(now.atNs, Math.max(old.index, now.index), now.diskFull));
+                new Heard(System.nanoTime(), index, answer.getDiskFull(), answer.getLastErrorMs()),
+                (old, now) ->
+                        new Heard(
+                                now.atNs,
+                                Math.max(old.index, now.index),
+                                now.diskFull,
+                                now.lastErrorMs));
     }
 
     @Override

@@ -36,6 +36,7 @@ import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.Tables;
+import org.keelfs.process.LastLogError;
 import org.keelfs.tables.proto.Rows.LogEntry;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
@@ -255,6 +256,7 @@ public final class RaftMember implements AutoCloseable {
         if (isSelf(peer)) {
             return status.setLeader(division.getInfo().isLeader())
                     .setDiskFull(setup.isDiskFull().getAsBoolean())
+                    .setLastErrorMs(LastLogError.timeMs())
                     .build();
         }
         RaftLink.Heard heard = link.heard(peer.getId());
@@ -266,6 +268,7 @@ public final class RaftMember implements AutoCloseable {
         return status.setSilentMs(TimeUnit.NANOSECONDS.toMillis(Math.max(0, silentNs)))
                 .setLagEntries(Math.max(0, lag))
                 .setDiskFull(heard != null && heard.diskFull())
+                .setLastErrorMs(heard == null ? 0 : heard.lastErrorMs())
                 .build();
     }
 

@@ -18,6 +18,7 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -71,6 +72,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
                     RaftReply.newBuilder()
                             .setMessage(UnsafeByteOperations.unsafeWrap(reply))
                             .setDiskFull(isDiskFull.getAsBoolean())
+                            .setLastErrorMs(LastLogError.timeMs())
                             .build());
         } catch (IOException | RuntimeException e) {
             rpc.fail(RpcStatus.FAILED, e.getClass().getSimpleName());

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -40,6 +41,9 @@ final class CallAnswers {
             case RpcException e -> request.fail(e.status(), String.valueOf(e.getMessage()));
             case FsException e ->
                     request.fail(RpcStatus.REFUSED, e.errno() + ": " + e.getMessage());
+            // A call may still run when the term ends. An error in the log would cause an alert.
+            case LocalLog.StoreIsClosed e ->
+                    request.fail(RpcStatus.UNREACHABLE, String.valueOf(e.getMessage()));
             case Throwable e -> {
                 String who = request.peer().commonName();
                 String more = LIMITED.admit(List.of(who, request.method()));

@@ -211,6 +211,7 @@ public final class ClusterStatus {
                 .setDamagedSectors(report.damagedSectors())
                 .setRepairedSectors(report.repairedSectors())
                 .setDiskErrors(report.diskErrors())
+                .setLastErrorMs(report.lastErrorMs())
                 .setDiskFailing(report.diskFailing())
                 // A node that has just ended misses writes from now on.
                 .setCatchingUp(

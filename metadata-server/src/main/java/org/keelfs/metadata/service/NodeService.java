@@ -261,6 +261,7 @@ public final class NodeService {
                 request.getDiskFailing(),
                 Latencies.of(request.getSyncs().getCountsList(), request.getSyncs().getSumNs()),
                 request.getCertificateUntilMs(),
+                request.getLastErrorMs(),
                 unreadable);
     }
 

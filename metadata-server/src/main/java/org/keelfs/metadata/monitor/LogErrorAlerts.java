@@ -1,0 +1,67 @@
+package org.keelfs.metadata.monitor;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.report.Concern;
+import org.keelfs.wire.proto.MetadataProto.MemberStatus;
+import org.keelfs.wire.proto.MetadataProto.NodeStatus;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/**
+ * The alerts for errors in the logs of servers. A past error leaves the cluster healthy. Servers
+ * report a time and no count, so a restart or a new leader needs no earlier value to compare with.
+ */
+final class LogErrorAlerts {
+    /** Errors with shorter pauses between them share one alert. */
+    private static final long RECENT_MS = Duration.ofMinutes(10).toMillis();
+
+    private LogErrorAlerts() {}
+
+    /**
+     * One concern for each server with a recent error.
+     *
+     * @param nowMs milliseconds since 1970
+     */
+    static List<Concern> of(StatusReply status, long nowMs) {
+        var all = new ArrayList<Concern>();
+        for (MemberStatus member : status.getMembersList()) {
+            if (isRecent(member.getLastErrorMs(), nowMs)) {
+                String name = member.getMember().getName();
+                all.add(
+                        concern(
+                                "member-log:" + name,
+                                "metadata server " + name,
+                                member.getMember().getHost(),
+                                member.getLastErrorMs()));
+            }
+        }
+        for (NodeStatus node : status.getNodesList()) {
+            if (isRecent(node.getLastErrorMs(), nowMs + node.getClockAheadMs())) {
+                String name = "node %d (%s)".formatted(node.getNode(), node.getName());
+                all.add(
+                        concern(
+                                "log:" + node.getNode(),
+                                name,
+                                node.getHost(),
+                                node.getLastErrorMs()));
+            }
+        }
+        return all;
+    }
+
+    /** A time far in the future would hold the alert open, and hide later errors. */
+    private static boolean isRecent(long errorMs, long nowMs) {
+        return errorMs != 0 && errorMs > nowMs - RECENT_MS && errorMs < nowMs + RECENT_MS;
+    }
+
+    private static Concern concern(String key, String server, String host, long errorMs) {
+        Instant at = Instant.ofEpochMilli(errorMs).truncatedTo(ChronoUnit.SECONDS);
+        String text =
+                "%s logged an error at %s: look for ERROR in its log on %s"
+                        .formatted(server, at, host);
+        return new Concern(key, text, Duration.ZERO);
+    }
+}
