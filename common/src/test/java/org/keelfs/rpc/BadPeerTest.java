@@ -181,6 +181,17 @@ class BadPeerTest {
     }
 
     @Test
+    void anUnknownCallIsRefusedAndTheConnectionGoesOn() throws Exception {
+        try (var bad = handshaken()) {
+            var unknown = RpcHeader.newBuilder().setKind(RpcHeader.Kind.REQUEST).setMethod(9_999);
+            send(bad, frame(unknown.setTimeoutMs(60_000).setId(7).build()));
+            assertEquals(RpcStatus.REFUSED.ordinal(), nextReply(bad).getStatus());
+            send(bad, request(RpcMethod.STATFS, 8));
+            assertEquals(RpcStatus.OK.ordinal(), nextReply(bad).getStatus());
+        }
+    }
+
+    @Test
     void withoutAHandshakeTheConnectionEnds() throws Exception {
         try (var bad = connected()) {
             send(bad, frame(RpcHeader.newBuilder().setKind(RpcHeader.Kind.PING).build()));
@@ -430,10 +441,14 @@ class BadPeerTest {
         send(socket, hello(Handshake.VERSION));
         assertEquals(RpcHeader.Kind.HELLO, receive(socket).getKind());
         send(socket, request(RpcMethod.STATFS, Long.MAX_VALUE));
-        while (receive(socket).getKind() != RpcHeader.Kind.REPLY) {
-            // A PING may come before the reply.
-        }
+        nextReply(socket);
         return socket;
+    }
+
+    /** Skips the PINGs that may come before the reply. */
+    private static RpcHeader nextReply(Socket socket) throws Exception {
+        RpcHeader header = receive(socket);
+        return header.getKind() == RpcHeader.Kind.REPLY ? header : nextReply(socket);
     }
 
     private static RpcHeader receive(Socket socket) throws Exception {

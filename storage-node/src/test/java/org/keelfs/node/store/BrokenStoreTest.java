@@ -40,6 +40,12 @@ final class BrokenStoreTest {
                 "try { writing().file().sync(); } catch (IOException e) { return; }",
                 RecoveryTest.class,
                 "aFailedSyncEndsTheStoreAndIsNotTriedAgain"),
+        DIRECTORY_NOT_SYNCED(
+                "store/SegmentLog",
+                "files.syncDirectory();",
+                "",
+                RecoveryTest.class,
+                "aPowerCutLosesNothingAcknowledgedAndTearsNothing"),
         SYNC_COUNTS_FOR_LATER_WRITES(
                 "store/CommitQueue",
                 "durable = work.end();",
