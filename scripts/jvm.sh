@@ -18,6 +18,9 @@ TRAINING_ARGS=('-Xlog:aot*=error')
 jvm_part() {
     case "$1" in
         storage-node | metadata-server | mount | up) printf '%s' "$1" ;;
+        coord) printf metadata-server ;;
+        # With an option first, `node` runs a storage node. Its subcommands are short.
+        node) if [[ "${2:-}" == --@(id|listen|dir)* ]]; then printf storage-node; else printf cli; fi ;;
         put | get | ls | pack | layout) printf files ;;
         export | import | batch | restore) printf trees ;;
         # The server of a block device is a client that runs for long, as a mount is.

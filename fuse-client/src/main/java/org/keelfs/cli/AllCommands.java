@@ -1,4 +1,6 @@
 package org.keelfs.cli;
+import org.keelfs.cli.cluster.CoordCommand;
+import org.keelfs.cli.cluster.NodeRunCommand;
 
 import org.keelfs.cli.admin.AuditLogCommand;
 import org.keelfs.cli.admin.DashboardCommand;
@@ -6,7 +8,6 @@ import org.keelfs.cli.admin.DebugCommand;
 import org.keelfs.cli.admin.FsckCommand;
 import org.keelfs.cli.admin.HealCommand;
 import org.keelfs.cli.admin.MetadataServersCommand;
-import org.keelfs.cli.admin.NodeCommand;
 import org.keelfs.cli.admin.PkiCommand;
 import org.keelfs.cli.admin.QuotaCommand;
 import org.keelfs.cli.admin.StatusCommand;
@@ -85,7 +86,7 @@ import picocli.CommandLine.Command;
             DebugCommand.class,
             TopCommand.class,
             WaitsCommand.class,
-            NodeCommand.class,
+            NodeRunCommand.class, CoordCommand.class,
             MetadataServersCommand.class,
             HealCommand.class,
             FsckCommand.class,

@@ -1,4 +1,5 @@
 package org.keelfs.cli;
+import org.keelfs.cli.host.Launcher;
 
 import java.nio.file.Path;
 import java.util.ServiceLoader;
@@ -31,12 +32,6 @@ abstract class ServerCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        String name = getClass().getAnnotation(Command.class).name();
-        for (Daemon daemon : ServiceLoader.load(Daemon.class)) {
-            if (daemon.name().equals(name)) {
-                return daemon.run(config);
-            }
-        }
-        throw new CliException(ExitCode.FAILURE, "this distribution does not contain " + name);
+        return Launcher.runServer(getClass().getAnnotation(Command.class).name(), config);
     }
 }

@@ -19,10 +19,9 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** The command {@code keelfs node}. */
+/** The subcommands of {@code keelfs node}. */
 @Command(
-        name = "node",
-        description = "Lists, drains, replaces and removes storage nodes.",
+        
         subcommands = {
             NodeCommand.ListAll.class,
             NodeCommand.Drain.class,
@@ -30,7 +29,7 @@ import picocli.CommandLine.Parameters;
             NodeCommand.Maintenance.class,
             NodeCommand.Remove.class
         })
-public final class NodeCommand {
+public class NodeCommand {
     /** Which node. */
     static final class Target {
         @Mixin AdminOptions admin = new AdminOptions();

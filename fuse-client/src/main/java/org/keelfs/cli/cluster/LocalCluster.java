@@ -1,4 +1,6 @@
 package org.keelfs.cli.cluster;
+import java.net.InetSocketAddress;
+import java.nio.file.attribute.PosixFilePermissions;
 
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -63,7 +65,22 @@ final class LocalCluster {
         this.nextPort = basePort == 0 ? PORT_MIN + new SecureRandom().nextInt(PORTS) : basePort;
     }
 
-    Path directory() {
+    /** The cluster of a directory, which is made if it is missing. */
+static LocalCluster at(Path directory, int basePort) throws IOException {
+Path dir = directory.toAbsolutePath().normalize();
+        if (dir.toString().matches("(?s).*[\"\\\\\n].*")) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "no quotes, backslashes or line ends in the name of the directory, please");
+        }
+        if (!Files.exists(dir)) {
+            Files.createDirectories(dir);
+            // Other users may use the mount. Everything beside it is private.
+            Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
+        }
+        return new LocalCluster(dir.toRealPath(), basePort);}
+
+Path directory() {
         return directory;
     }
 
@@ -162,12 +179,12 @@ final class LocalCluster {
 
     // ---- certificates and password ----
 
-    void makeCertificates(List<String> servers, int nodes) throws IOException {
+    void makeCertificates(List<String> servers, List<String> nodes) throws IOException {
         var wanted = new LinkedHashMap<String, Role>();
         servers.forEach(name -> wanted.put(name, Role.METADATA));
         wanted.put("client", Role.CLIENT);
         wanted.put("admin", Role.ADMIN);
-        IntStream.rangeClosed(1, nodes).forEach(i -> wanted.put("node" + i, Role.NODE));
+        nodes.forEach(name -> wanted.put(name, Role.NODE));
         Path pki = paths.pki();
         if (!Files.exists(pki.resolve("ca.crt"))) {
             System.err.println("making certificates in " + pki);
@@ -223,18 +240,7 @@ final class LocalCluster {
         for (int i = 1; i <= size.nodes; i++) {
             String name = "node" + i;
             if (!Files.exists(paths.config(name))) {
-                files.write(
-                        name,
-                        "storage-node",
-                        "name: " + name,
-                        "host: " + LOCALHOST,
-                        "port: " + freePort(),
-                        "metrics-port: " + freePort(),
-                        "rack: rack" + ((i - 1) % racks + 1),
-                        "hostname: host" + i,
-                        "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)),
-                        server.lines(),
-                        files.identity(name));
+                configureNode(name, name, new InetSocketAddress(LOCALHOST, freePort()), "rack: rack%d%nhostname: host%d".formatted((i - 1) % racks + 1, i), server);
             }
         }
         for (int i = 1; i <= size.mounts; i++) {
@@ -247,7 +253,23 @@ final class LocalCluster {
         files.admin("admin", server);
     }
 
-    // ---- ports ----
+    /**
+ * Configures a storage node.
+ *
+ * @param file name of the configuration
+ * @param name in the node's certificate
+ * @param place the settings for its rack and its host
+ */
+void configureNode(String file, String name, InetSocketAddress address, String place, ConfigFiles.Metadata server) throws IOException {
+int metricsPort = freePort();
+files.write(file, "storage-node", "name: " + plain(name), "host: " + plain(address.getHostString()), "port: " + address.getPort(),
+"metrics-port: " + (metricsPort == address.getPort() ? freePort() : metricsPort), place, "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)), server.lines(), files.identity(name)); }
+
+/** Adds quotes where YAML could read a number, a truth value or null. */
+private static String plain(String text) {
+return text.equals(LOCALHOST) || text.matches("node[0-9]+") ? text : ConfigFiles.quoted(text); }
+
+// ---- ports ----
 
     /** Where the processes of this host reach a metadata server. */
     ConfigFiles.Metadata metadataAddress(String name) {

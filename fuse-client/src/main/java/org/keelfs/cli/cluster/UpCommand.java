@@ -1,4 +1,5 @@
 package org.keelfs.cli.cluster;
+import java.util.stream.IntStream;
 
 import java.io.IOException;
 import java.nio.file.Files;
@@ -93,18 +94,7 @@ public final class UpCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         checkNumbers();
-        Path dir = directory.toAbsolutePath().normalize();
-        if (dir.toString().matches("(?s).*[\"\\\\\n].*")) {
-            throw new CliException(
-                    ExitCode.USAGE,
-                    "no quotes, backslashes or line ends in the name of the directory, please");
-        }
-        if (!Files.exists(dir)) {
-            Files.createDirectories(dir);
-            // Other users may use the mount. Everything beside it is private.
-            Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
-        }
-        var cluster = new LocalCluster(dir.toRealPath(), basePort);
+        var cluster = LocalCluster.at(directory, basePort);
         List<String> missing;
         try (var _ = cluster.lock()) {
             missing = start(cluster);
@@ -131,7 +121,7 @@ public final class UpCommand implements Callable<Integer> {
         if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
             cluster.train();
         }
-        cluster.makeCertificates(servers, size.nodes());
+        cluster.makeCertificates(servers, IntStream.rangeClosed(1, size.nodes()).mapToObj(i -> "node" + i).toList());
         cluster.configure(servers, size, racks);
         Map<String, String> environment =
                 password.equals(cluster.paths().password())

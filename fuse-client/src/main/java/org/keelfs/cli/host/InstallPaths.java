@@ -64,4 +64,7 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
     public Path password() {
         return secret.resolve("volume.pass");
     }
+
+/** The options of the last {@code keelfs coord}. Only its directories have this file. */
+public Path coord() { return config("coord"); }
 }

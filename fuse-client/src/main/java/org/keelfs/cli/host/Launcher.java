@@ -1,4 +1,9 @@
 package org.keelfs.cli.host;
+import org.keelfs.cli.output.ExitCode;
+import java.util.ServiceLoader;
+import org.keelfs.process.Daemon;
+import org.keelfs.cli.output.CliException;
+import java.nio.file.Path;
 
 /** How processes of Keelfs are started, and recognized in the list of processes. */
 public final class Launcher {
@@ -9,4 +14,10 @@ public final class Launcher {
     public static final String MAIN_CLASS = "org.keelfs.cli.Keelfs";
 
     private Launcher() {}
+
+/** Runs a server in this process until the server stops, and returns its exit code. */
+public static int runServer(String command, Path config) throws Exception {
+for (Daemon daemon : ServiceLoader.load(Daemon.class)) {
+if (daemon.name().equals(command)) { return daemon.run(config); } }
+throw new CliException(ExitCode.FAILURE, "this distribution does not contain " + command); }
 }

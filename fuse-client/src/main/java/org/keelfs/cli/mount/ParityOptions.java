@@ -22,7 +22,8 @@ public final class ParityOptions {
     @Option(names = "--lz4", description = "Compress; needs --parity.")
     boolean lz4;
 
-    static final class CodeConverter implements ITypeConverter<ErasureCode> {
+    /** Reads the value of {@code --parity}. */
+public static final class CodeConverter implements ITypeConverter<ErasureCode> {
         @Override
         public ErasureCode convert(String text) {
             try {
@@ -39,7 +40,10 @@ public final class ParityOptions {
         return code;
     }
 
-    public boolean lz4() {
+    /** Takes this code unless the command line has one. Empty: no default. */
+void defaultTo(String text) { if (code == null && !text.isEmpty()) { code = ErasureCode.parse(text); } }
+
+public boolean lz4() {
         return lz4;
     }
 

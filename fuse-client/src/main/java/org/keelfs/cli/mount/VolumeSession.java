@@ -1,4 +1,5 @@
 package org.keelfs.cli.mount;
+import org.keelfs.cli.host.ConfigFiles;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -84,7 +85,12 @@ public final class VolumeSession implements AutoCloseable {
             return InstallPaths.of(dir);
         }
 
-        /** Whether a configuration or a volume is named. */
+        /** The parity that {@code keelfs coord} was given for this volume. Empty: none. */
+String defaultParity() {
+boolean isMain = volume == null || volume.equals(VolumeCommand.MAIN);
+return isMain && config == null && !usesLogin() ? ConfigFiles.setting(paths().coord(), "parity") : ""; }
+
+/** Whether a configuration or a volume is named. */
         public boolean namesVolume() {
             return config != null || volume != null;
         }
