@@ -93,14 +93,14 @@ public final class Cluster implements AutoCloseable {
                                         this, builder.metadata, builder.nodes, builder.racks)
                                 : null);
         this.environment = new TreeMap<>(builder.settings);
-        environment.put("KEELFS_CLASSPATH", classPath());
+        environment.put("KEELFS_CLASSPATH", classPath(root));
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
         environment.put("KEELFS_JVM_FLAGS", ASSERTIONS + (builder.optimized ? "" : QUICK_START));
         // scripts/test trains before the tests begin.
         environment.put("KEELFS_TRAIN", "off");
     }
 
-    private String classPath() {
+    static String classPath(Path root) {
         String jars = root.resolve("target/dist/lib").toString();
         String ours =
                 System.getProperty(

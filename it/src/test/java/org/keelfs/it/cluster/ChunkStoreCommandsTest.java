@@ -26,7 +26,7 @@ import org.junit.jupiter.api.Tag;
 @Timeout(value = 600, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ChunkStoreCommandsTest {
 private static final Duration WAIT = Duration.ofSeconds(120);
-private static final String KEELFS = Path.of(System.getProperty("keelfs.root", ".")).toAbsolutePath().resolve("scripts/keelfs").toString();
+private static final Path ROOT = Path.of(System.getProperty("keelfs.root", ".")).toAbsolutePath().normalize();
 private static final String COORD = "coord --nodes n1,n2,n3 --replication 2";
 
 @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS) Path directory;
@@ -88,7 +88,7 @@ private String node(int number) { return "node --id n" + number + " --listen " +
 
 private static List<String> command(String line) {
 // A process in the background of a shell inherits an ignored SIGINT.
-var words = new ArrayList<>(List.of("env", "--default-signal=INT", "KEELFS_CLASSPATH=" + Cluster.classPath(), KEELFS));
+var words = new ArrayList<>(List.of("env", "--default-signal=INT", "KEELFS_CLASSPATH=" + Cluster.classPath(ROOT), "JAVA_HOME=" + System.getProperty("java.home", ""), ROOT.resolve("scripts/keelfs").toString()));
 words.addAll(List.of(line.split(" ")));
 return words; }
 
