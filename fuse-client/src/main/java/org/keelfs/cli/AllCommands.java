@@ -1,6 +1,4 @@
 package org.keelfs.cli;
-import org.keelfs.cli.cluster.CoordCommand;
-import org.keelfs.cli.cluster.NodeRunCommand;
 
 import org.keelfs.cli.admin.AuditLogCommand;
 import org.keelfs.cli.admin.DashboardCommand;
@@ -13,7 +11,9 @@ import org.keelfs.cli.admin.QuotaCommand;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.cluster.ClusterCommand;
+import org.keelfs.cli.cluster.CoordCommand;
 import org.keelfs.cli.cluster.DownCommand;
+import org.keelfs.cli.cluster.NodeRunCommand;
 import org.keelfs.cli.cluster.UpCommand;
 import org.keelfs.cli.mount.AccessCommand;
 import org.keelfs.cli.mount.BenchCommand;
@@ -86,7 +86,8 @@ import picocli.CommandLine.Command;
             DebugCommand.class,
             TopCommand.class,
             WaitsCommand.class,
-            NodeRunCommand.class, CoordCommand.class,
+            NodeRunCommand.class,
+            CoordCommand.class,
             MetadataServersCommand.class,
             HealCommand.class,
             FsckCommand.class,

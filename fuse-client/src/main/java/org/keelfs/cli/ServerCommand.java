@@ -1,12 +1,8 @@
 package org.keelfs.cli;
-import org.keelfs.cli.host.Launcher;
 
 import java.nio.file.Path;
-import java.util.ServiceLoader;
 import java.util.concurrent.Callable;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
-import org.keelfs.process.Daemon;
+import org.keelfs.cli.host.Launcher;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 

@@ -21,7 +21,6 @@ import picocli.CommandLine.Parameters;
 
 /** The subcommands of {@code keelfs node}. */
 @Command(
-        
         subcommands = {
             NodeCommand.ListAll.class,
             NodeCommand.Drain.class,

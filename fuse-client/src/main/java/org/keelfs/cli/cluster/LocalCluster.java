@@ -1,19 +1,18 @@
 package org.keelfs.cli.cluster;
-import java.net.InetSocketAddress;
-import java.nio.file.attribute.PosixFilePermissions;
 
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.security.SecureRandom;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
@@ -66,8 +65,8 @@ final class LocalCluster {
     }
 
     /** The cluster of a directory, which is made if it is missing. */
-static LocalCluster at(Path directory, int basePort) throws IOException {
-Path dir = directory.toAbsolutePath().normalize();
+    static LocalCluster at(Path directory, int basePort) throws IOException {
+        Path dir = directory.toAbsolutePath().normalize();
         if (dir.toString().matches("(?s).*[\"\\\\\n].*")) {
             throw new CliException(
                     ExitCode.USAGE,
@@ -78,9 +77,10 @@ Path dir = directory.toAbsolutePath().normalize();
             // Other users may use the mount. Everything beside it is private.
             Files.setPosixFilePermissions(dir, PosixFilePermissions.fromString("rwxr-xr-x"));
         }
-        return new LocalCluster(dir.toRealPath(), basePort);}
+        return new LocalCluster(dir.toRealPath(), basePort);
+    }
 
-Path directory() {
+    Path directory() {
         return directory;
     }
 
@@ -240,7 +240,12 @@ Path directory() {
         for (int i = 1; i <= size.nodes; i++) {
             String name = "node" + i;
             if (!Files.exists(paths.config(name))) {
-                configureNode(name, name, new InetSocketAddress(LOCALHOST, freePort()), "rack: rack%d%nhostname: host%d".formatted((i - 1) % racks + 1, i), server);
+                configureNode(
+                        name,
+                        name,
+                        new InetSocketAddress(LOCALHOST, freePort()),
+                        "rack: rack%d%nhostname: host%d".formatted((i - 1) % racks + 1, i),
+                        server);
             }
         }
         for (int i = 1; i <= size.mounts; i++) {
@@ -254,22 +259,41 @@ Path directory() {
     }
 
     /**
- * Configures a storage node.
- *
- * @param file name of the configuration
- * @param name in the node's certificate
- * @param place the settings for its rack and its host
- */
-void configureNode(String file, String name, InetSocketAddress address, String place, ConfigFiles.Metadata server) throws IOException {
-int metricsPort = freePort();
-files.write(file, "storage-node", "name: " + plain(name), "host: " + plain(address.getHostString()), "port: " + address.getPort(),
-"metrics-port: " + (metricsPort == address.getPort() ? freePort() : metricsPort), place, "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)), server.lines(), files.identity(name)); }
+     * Configures a storage node.
+     *
+     * @param file name of the configuration
+     * @param name in the node's certificate
+     * @param place the settings for its rack and its host
+     */
+    void configureNode(
+            String file,
+            String name,
+            InetSocketAddress address,
+            String place,
+            ConfigFiles.Metadata server)
+            throws IOException {
+        int metricsPort = freePort();
+        files.write(
+                file,
+                "storage-node",
+                "name: " + plain(name),
+                "host: " + plain(address.getHostString()),
+                "port: " + address.getPort(),
+                "metrics-port: " + (metricsPort == address.getPort() ? freePort() : metricsPort),
+                place,
+                "data-dir: " + ConfigFiles.quoted(paths.data().resolve(name)),
+                server.lines(),
+                files.identity(name));
+    }
 
-/** Adds quotes where YAML could read a number, a truth value or null. */
-private static String plain(String text) {
-return text.equals(LOCALHOST) || text.matches("node[0-9]+") ? text : ConfigFiles.quoted(text); }
+    /** Adds quotes where YAML could read a number, a truth value or null. */
+    private static String plain(String text) {
+        return text.equals(LOCALHOST) || text.matches("node[0-9]+")
+                ? text
+                : ConfigFiles.quoted(text);
+    }
 
-// ---- ports ----
+    // ---- ports ----
 
     /** Where the processes of this host reach a metadata server. */
     ConfigFiles.Metadata metadataAddress(String name) {

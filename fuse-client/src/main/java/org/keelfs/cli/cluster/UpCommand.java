@@ -1,15 +1,13 @@
 package org.keelfs.cli.cluster;
-import java.util.stream.IntStream;
 
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -121,7 +119,8 @@ public final class UpCommand implements Callable<Integer> {
         if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
             cluster.train();
         }
-        cluster.makeCertificates(servers, IntStream.rangeClosed(1, size.nodes()).mapToObj(i -> "node" + i).toList());
+        cluster.makeCertificates(
+                servers, IntStream.rangeClosed(1, size.nodes()).mapToObj(i -> "node" + i).toList());
         cluster.configure(servers, size, racks);
         Map<String, String> environment =
                 password.equals(cluster.paths().password())

@@ -65,6 +65,8 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
         return secret.resolve("volume.pass");
     }
 
-/** The options of the last {@code keelfs coord}. Only its directories have this file. */
-public Path coord() { return config("coord"); }
+    /** The options of the last {@code keelfs coord}. Only its directories have this file. */
+    public Path coord() {
+        return config("coord");
+    }
 }

@@ -1,9 +1,10 @@
 package org.keelfs.cli.host;
-import org.keelfs.cli.output.ExitCode;
-import java.util.ServiceLoader;
-import org.keelfs.process.Daemon;
-import org.keelfs.cli.output.CliException;
+
 import java.nio.file.Path;
+import java.util.ServiceLoader;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.process.Daemon;
 
 /** How processes of Keelfs are started, and recognized in the list of processes. */
 public final class Launcher {
@@ -15,9 +16,13 @@ public final class Launcher {
 
     private Launcher() {}
 
-/** Runs a server in this process until the server stops, and returns its exit code. */
-public static int runServer(String command, Path config) throws Exception {
-for (Daemon daemon : ServiceLoader.load(Daemon.class)) {
-if (daemon.name().equals(command)) { return daemon.run(config); } }
-throw new CliException(ExitCode.FAILURE, "this distribution does not contain " + command); }
+    /** Runs a server in this process until the server stops, and returns its exit code. */
+    public static int runServer(String command, Path config) throws Exception {
+        for (Daemon daemon : ServiceLoader.load(Daemon.class)) {
+            if (daemon.name().equals(command)) {
+                return daemon.run(config);
+            }
+        }
+        throw new CliException(ExitCode.FAILURE, "this distribution does not contain " + command);
+    }
 }

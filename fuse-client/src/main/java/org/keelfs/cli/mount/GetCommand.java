@@ -1,5 +1,4 @@
 package org.keelfs.cli.mount;
-import picocli.CommandLine.Option;
 
 import java.io.FileOutputStream;
 import java.nio.channels.Channels;
@@ -24,6 +23,7 @@ import org.keelfs.cli.output.Progress;
 import org.keelfs.client.pack.Packer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs get}. */
@@ -38,16 +38,24 @@ public final class GetCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "NAME", description = "Path in the volume.")
     String name = "";
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "FILE", description = "File here; - is standard output.")
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "FILE",
+            description = "File here; - is standard output.")
     String file = "";
 
-@Option(names = "--out", paramLabel = "FILE", description = "The same as the parameter FILE.") String fileOption = "";
+    @Option(names = "--out", paramLabel = "FILE", description = "The same as the parameter FILE.")
+    String fileOption = "";
 
     @Override
     public Integer call() throws Exception {
-        if (file.isEmpty() == fileOption.isEmpty()) { throw new CliException(ExitCode.USAGE, "give the file to write once: as FILE or as --out FILE"); }
-file = file.isEmpty() ? fileOption : file;
-try (var session = options.open()) {
+        if (file.isEmpty() == fileOption.isEmpty()) {
+            throw new CliException(
+                    ExitCode.USAGE, "give the file to write once: as FILE or as --out FILE");
+        }
+        file = file.isEmpty() ? fileOption : file;
+        try (var session = options.open()) {
             copy(session);
         }
         return ExitCode.OK;

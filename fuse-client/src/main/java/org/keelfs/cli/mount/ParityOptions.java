@@ -23,7 +23,7 @@ public final class ParityOptions {
     boolean lz4;
 
     /** Reads the value of {@code --parity}. */
-public static final class CodeConverter implements ITypeConverter<ErasureCode> {
+    public static final class CodeConverter implements ITypeConverter<ErasureCode> {
         @Override
         public ErasureCode convert(String text) {
             try {
@@ -41,9 +41,13 @@ public static final class CodeConverter implements ITypeConverter<ErasureCode> {
     }
 
     /** Takes this code unless the command line has one. Empty: no default. */
-void defaultTo(String text) { if (code == null && !text.isEmpty()) { code = ErasureCode.parse(text); } }
+    void defaultTo(String text) {
+        if (code == null && !text.isEmpty()) {
+            code = ErasureCode.parse(text);
+        }
+    }
 
-public boolean lz4() {
+    public boolean lz4() {
         return lz4;
     }
 

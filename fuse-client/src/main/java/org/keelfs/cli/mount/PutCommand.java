@@ -40,16 +40,25 @@ public final class PutCommand implements Callable<Integer> {
     @Parameters(index = "0", paramLabel = "FILE", description = "File here; - is standard input.")
     String file = "";
 
-    @Parameters(index = "1", arity = "0..1", paramLabel = "NAME", description = "Path in the volume.") String name = "";
+    @Parameters(
+            index = "1",
+            arity = "0..1",
+            paramLabel = "NAME",
+            description = "Path in the volume.")
+    String name = "";
 
-@Option(names = "--name", paramLabel = "NAME", description = "The same as the parameter NAME.") String nameOption = "";
+    @Option(names = "--name", paramLabel = "NAME", description = "The same as the parameter NAME.")
+    String nameOption = "";
 
     @Override
     public Integer call() throws Exception {
-        if (name.isEmpty() == nameOption.isEmpty()) { throw new CliException(ExitCode.USAGE, "give the path in the volume once: as NAME or as --name NAME"); }
-name = name.isEmpty() ? nameOption : name;
-parity.defaultTo(options.defaultParity());
-parity.refuseAlone(dedup, "--dedup");
+        if (name.isEmpty() == nameOption.isEmpty()) {
+            throw new CliException(
+                    ExitCode.USAGE, "give the path in the volume once: as NAME or as --name NAME");
+        }
+        name = name.isEmpty() ? nameOption : name;
+        parity.defaultTo(options.defaultParity());
+        parity.refuseAlone(dedup, "--dedup");
         ErasureCode code = parity.code();
         try (ReadableByteChannel from = open();
                 var session = options.open();

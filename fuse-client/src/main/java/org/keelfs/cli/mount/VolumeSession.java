@@ -1,5 +1,4 @@
 package org.keelfs.cli.mount;
-import org.keelfs.cli.host.ConfigFiles;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -17,6 +16,7 @@ import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.admin.VolumeCommand;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
@@ -86,11 +86,14 @@ public final class VolumeSession implements AutoCloseable {
         }
 
         /** The parity that {@code keelfs coord} was given for this volume. Empty: none. */
-String defaultParity() {
-boolean isMain = volume == null || volume.equals(VolumeCommand.MAIN);
-return isMain && config == null && !usesLogin() ? ConfigFiles.setting(paths().coord(), "parity") : ""; }
+        String defaultParity() {
+            boolean isMain = volume == null || volume.equals(VolumeCommand.MAIN);
+            return isMain && config == null && !usesLogin()
+                    ? ConfigFiles.setting(paths().coord(), "parity")
+                    : "";
+        }
 
-/** Whether a configuration or a volume is named. */
+        /** Whether a configuration or a volume is named. */
         public boolean namesVolume() {
             return config != null || volume != null;
         }
