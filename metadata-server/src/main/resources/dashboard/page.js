@@ -30,6 +30,10 @@ function plural(value, noun) {
   return `${value.toLocaleString('en')} ${noun}${value === 1 ? '' : 's'}`;
 }
 
+function moment(ms) {
+  return ms ? new Date(ms).toLocaleString() : '-';
+}
+
 function days(value) {
   if (value < 2) return plural(Math.max(1, Math.round(value * 24)), 'hour');
   return value < 730 ? `${Math.round(value)} days` : 'more than 2 years';
@@ -114,6 +118,7 @@ function showNodes(cluster) {
     node.chunks.toLocaleString('en'),
     `${bytes(node.bytesPerSecond)}/s`,
     milliseconds(node.fsyncP99Ms),
+    moment(node.lastErrorMs),
     changes(node),
   ]));
 }
@@ -140,6 +145,7 @@ function showServers(servers) {
     server.role === 'silent' ? [`silent for ${Math.round(server.silentSeconds)} s`, 'bad'] : [server.role, 'good'],
     server.lagEntries.toLocaleString('en'),
     server.diskFull ? ['full', 'bad'] : '-',
+    moment(server.lastErrorMs),
   ]));
 }
 

@@ -1,5 +1,5 @@
 'use strict';
-// Shows the quotas, the fullest first, and the largest directories and users.
+// Shows the volumes, the quotas, the fullest first, and the largest directories and users.
 
 const count = (value) => value.toLocaleString('en');
 const of = (format, used, limit) => format(used) + (limit === null ? '' : ` of ${format(limit)}`);
@@ -11,10 +11,14 @@ function quotaRow(each) {
     of(bytes, each.usedBytes, each.limitBytes), of(count, each.usedFiles, each.limitFiles), meter];
 }
 
+const volumeRow = (each) => [each.name, each.owner ? `private, owner ${each.owner}` : 'ordinary',
+  each.replicas, bytes(each.chunkBytes), each.removing ? 'being removed' : 'active'];
+
 async function show() {
-  const { quotas, largest } = await (await fetch('usage')).json();
+  const { volumes, quotas, largest } = await (await fetch('usage')).json();
   const ofKind = (kind) => largest.filter((each) => each.kind === kind)
     .map((each) => [each.volume, each.name, bytes(each.usedBytes), count(each.usedFiles)]);
+  fill($('volumes'), volumes.map(volumeRow));
   fill($('quotas'), quotas.sort((one, other) => fraction(other) - fraction(one)).map(quotaRow));
   fill($('directories'), ofKind('directory'));
   fill($('users'), ofKind('user'));

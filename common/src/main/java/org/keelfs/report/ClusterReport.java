@@ -70,6 +70,7 @@ public record ClusterReport(
      * @param repairedSectors since the start of the node
      * @param fsyncP99Ms recent p99 latency of writing and syncing its log
      * @param lastScrubMs when all sectors had been read, milliseconds since 1970; 0: not yet
+     * @param lastErrorMs of the last error in its log, milliseconds since 1970; 0: none
      */
     public record Node(
             int id,
@@ -88,13 +89,15 @@ public record ClusterReport(
             long repairedSectors,
             long lastScrubMs,
             double fsyncP99Ms,
-            double clockAheadSeconds) {}
+            double clockAheadSeconds,
+            long lastErrorMs) {}
 
     /**
      * A metadata server, as the leader sees it.
      *
      * @param role leader, follower or silent
      * @param lagEntries committed log entries that the server has not confirmed
+     * @param lastErrorMs of the last error in its log, milliseconds since 1970; 0: none
      */
     public record Member(
             String name,
@@ -102,7 +105,8 @@ public record ClusterReport(
             String role,
             long lagEntries,
             double silentSeconds,
-            boolean diskFull) {}
+            boolean diskFull,
+            long lastErrorMs) {}
 
     /** The metadata servers, by name. */
     public static List<Member> metadataServers(StatusReply status) {
@@ -119,7 +123,8 @@ public record ClusterReport(
                         : ClusterHealth.isSilent(status) ? "silent" : "follower",
                 status.getLagEntries(),
                 status.getSilentMs() / 1e3,
-                status.getDiskFull());
+                status.getDiskFull(),
+                status.getLastErrorMs());
     }
 
     public static ClusterReport of(StatusReply status) {
@@ -252,6 +257,7 @@ public record ClusterReport(
                 node.getRepairedSectors(),
                 node.getLastScrubMs(),
                 node.getSyncP99Us() / 1e3,
-                node.getClockAheadMs() / 1e3);
+                node.getClockAheadMs() / 1e3,
+                node.getLastErrorMs());
     }
 }

@@ -212,6 +212,9 @@ final class DashboardTest {
         assertFalse(browser.text("#health").contains("healthy"), browser.text("#health"));
         browser.await("#nodes", "failing: replace it");
         browser.await("#events", "alert: node ");
+        // The metadata server logs the bad disk as an error.
+        browser.await("#events", "alert: metadata server metadata1 logged an error");
+        browser.await("#servers tbody td:nth-child(6)", ":");
         browser.resize(1280, 1900, false);
         screenshot("dashboard");
         browser.resize(1280, 1000, false);
@@ -338,6 +341,7 @@ final class DashboardTest {
         cluster.admin("quota", "set", "--user", "4321", "--size", "100G").orThrow();
         browser.element("nav a[href='usage.html']").click();
         try {
+            browser.await("#volumes", "main ordinary 3 64.0 MiB active");
             browser.await("#quotas", "50.0 GiB of 100.0 GiB");
             browser.await("#directories", "/<b>big");
             browser.await("#users", "4321");
@@ -383,7 +387,7 @@ final class DashboardTest {
             submit("role-grant", "name", "staff", "role", "writer");
             browser.await("#roles", "writer");
             String script =
-                    "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami";
+                    "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami; echo her-password | $keelfs volume create diary --private --password-file -";
             String self =
                     cluster.shell(
                                     script.formatted(
@@ -400,6 +404,8 @@ final class DashboardTest {
             assertEquals(
                     0L,
                     browser.script("return document.querySelectorAll('[type=password]').length"));
+            browser.element("nav a[href='usage.html']").click();
+            browser.await("#volumes", "diary private, owner alice");
         } finally {
             browser.open(link());
             browser.await("#nodes", "node" + NODES);

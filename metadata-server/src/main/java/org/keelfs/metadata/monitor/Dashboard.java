@@ -26,6 +26,9 @@ import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
+import org.keelfs.wire.proto.MetadataProto.VolumeReply;
+import org.keelfs.wire.proto.MetadataProto.VolumeRequest;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 import org.slf4j.Logger;
@@ -201,7 +204,42 @@ public final class Dashboard {
                 200,
                 "application/json",
                 json.writeValueAsBytes(
-                        Map.of("quotas", QuotaReport.all(server), "largest", largest)));
+                        Map.of(
+                                "quotas",
+                                QuotaReport.all(server),
+                                "largest",
+                                largest,
+                                "volumes",
+                                volumes())));
+    }
+
+    /**
+     * A volume without its keyring, which must not reach a browser.
+     *
+     * @param owner of a private volume; else empty
+     */
+    record ShownVolume(String name, String owner, int replicas, int chunkBytes, boolean removing) {
+        static ShownVolume of(VolumeInfo volume, boolean removing) {
+            return new ShownVolume(
+                    volume.getName(),
+                    volume.getOwner(),
+                    volume.getReplicas(),
+                    volume.getChunkBytes(),
+                    removing);
+        }
+    }
+
+    private List<ShownVolume> volumes() {
+        VolumeReply all =
+                calls.call(
+                        RpcMethod.VOLUME,
+                        VolumeRequest.newBuilder().setList(true).build(),
+                        VolumeReply.class);
+        return Stream.concat(
+                        all.getVolumesList().stream().map(each -> ShownVolume.of(each, false)),
+                        all.getRemovalsList().stream()
+                                .map(each -> ShownVolume.of(each.getVolume(), true)))
+                .toList();
     }
 
     /** Server-sent events (HTML standard, 9.2): the whole view after each look. */

@@ -145,7 +145,7 @@ public final class ClusterService {
             case CREATE -> createVolume(rpc, request.getCreate());
             case INFO -> {
                 List<VolumeRow> found =
-                        volumes(rpc.peer().identity()).stream()
+                        volumes(rpc).stream()
                                 .filter(row -> row.name().equals(request.getInfo()))
                                 .toList();
                 rpc.reply(
@@ -158,7 +158,7 @@ public final class ClusterService {
             }
             case LIST ->
                     rpc.reply(
-                            volumeReply(volumes(rpc.peer().identity())).toBuilder()
+                            volumeReply(volumes(rpc)).toBuilder()
                                     .addAllRemovals(removals(rpc))
                                     .build());
             case REQUEST_NOT_SET ->
@@ -166,8 +166,12 @@ public final class ClusterService {
         }
     }
 
-    /** The volumes that a caller may know of. */
-    private List<VolumeRow> volumes(PeerIdentity caller) {
+    /** The volumes that a caller may know of. The dashboard asks without a certificate. */
+    private List<VolumeRow> volumes(RpcRequest rpc) {
+        if (rpc.role() == Role.ADMIN) {
+            return log.read(tables -> tables.volumes());
+        }
+        PeerIdentity caller = rpc.peer().identity();
         return log.read(
                 tables -> {
                     var accounts = new Accounts(tables);
