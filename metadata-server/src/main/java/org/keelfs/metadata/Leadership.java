@@ -132,6 +132,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                 config.storeBudget(),
                 Leadership::thread,
                 parts.disk()::isFull,
+                LastLogError::timeMs,
                 () -> later(this::supervise),
                 parts.onFatal());
     }

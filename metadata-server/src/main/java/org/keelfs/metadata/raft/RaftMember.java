@@ -18,6 +18,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongSupplier;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.protocol.ClientId;
 import org.apache.ratis.protocol.Message;
@@ -36,7 +37,6 @@ import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.Tables;
-import org.keelfs.process.LastLogError;
 import org.keelfs.tables.proto.Rows.LogEntry;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
@@ -68,6 +68,7 @@ public final class RaftMember implements AutoCloseable {
      *
      * @param self with the ports of this start
      * @param threads makes an executor with one thread of this name
+     * @param lastErrorMs time of the last error in the log of this server; 0: none
      * @param onRoleChanged must not block
      * @param onFatal called for a failure that the server cannot survive
      */
@@ -78,6 +79,7 @@ public final class RaftMember implements AutoCloseable {
             StoreBudget budget,
             Function<String, ScheduledExecutorService> threads,
             BooleanSupplier isDiskFull,
+            LongSupplier lastErrorMs,
             Runnable onRoleChanged,
             Consumer<Throwable> onFatal) {}
 
@@ -256,7 +258,7 @@ public final class RaftMember implements AutoCloseable {
         if (isSelf(peer)) {
             return status.setLeader(division.getInfo().isLeader())
                     .setDiskFull(setup.isDiskFull().getAsBoolean())
-                    .setLastErrorMs(LastLogError.timeMs())
+                    .setLastErrorMs(setup.lastErrorMs().getAsLong())
                     .build();
         }
         RaftLink.Heard heard = link.heard(peer.getId());

@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
@@ -18,7 +19,6 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.keelfs.base.AtomicFile;
-import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -35,6 +35,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     private final Path storage;
     private final VoteFile vote;
     private final BooleanSupplier isDiskFull;
+    private final LongSupplier lastErrorMs;
     private volatile long syncedTerm = -1;
 
     /**
@@ -45,6 +46,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         this.server = server;
         this.storage = storage;
         this.isDiskFull = setup.isDiskFull();
+        this.lastErrorMs = setup.lastErrorMs();
         this.entries = setup.threads().apply("raft-entries");
         this.votes = setup.threads().apply("raft-votes");
     }
@@ -72,7 +74,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
                     RaftReply.newBuilder()
                             .setMessage(UnsafeByteOperations.unsafeWrap(reply))
                             .setDiskFull(isDiskFull.getAsBoolean())
-                            .setLastErrorMs(LastLogError.timeMs())
+                            .setLastErrorMs(lastErrorMs.getAsLong())
                             .build());
         } catch (IOException | RuntimeException e) {
             rpc.fail(RpcStatus.FAILED, e.getClass().getSimpleName());

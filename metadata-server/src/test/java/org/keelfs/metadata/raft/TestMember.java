@@ -119,6 +119,7 @@ final class TestMember implements AutoCloseable {
                         StoreBudget.SMALL,
                         _ -> Executors.newSingleThreadScheduledExecutor(),
                         () -> false,
+                        () -> 0,
                         () -> {},
                         onFatal);
         try {
