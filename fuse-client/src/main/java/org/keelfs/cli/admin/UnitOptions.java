@@ -1,7 +1,9 @@
 package org.keelfs.cli.admin;
 
 import java.time.Duration;
+import org.keelfs.base.FsException;
 import org.keelfs.config.Quantity;
+import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
@@ -60,6 +62,18 @@ public final class UnitOptions {
             return value;
         } catch (IllegalArgumentException e) {
             throw new TypeConversionException(e.getMessage());
+        }
+    }
+
+    /** Reads the value of {@code --parity}. */
+    public static final class CodeConverter implements ITypeConverter<ErasureCode> {
+        @Override
+        public ErasureCode convert(String text) {
+            try {
+                return ErasureCode.parse(text);
+            } catch (FsException e) {
+                throw new TypeConversionException(e.getMessage());
+            }
         }
     }
 }

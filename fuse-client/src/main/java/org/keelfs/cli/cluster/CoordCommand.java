@@ -16,10 +16,10 @@ import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
+import org.keelfs.cli.admin.UnitOptions;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.Launcher;
-import org.keelfs.cli.mount.ParityOptions;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
@@ -63,7 +63,7 @@ public final class CoordCommand implements Callable<Integer> {
     @Option(
             names = "--parity",
             paramLabel = "xor|K+M",
-            converter = ParityOptions.CodeConverter.class,
+            converter = UnitOptions.CodeConverter.class,
             description =
                     "The default of `put --parity`: fragments instead of replicas; xor is 2+1.")
     @Nullable ErasureCode parity;

@@ -1,38 +1,24 @@
 package org.keelfs.cli.mount;
 
 import org.jspecify.annotations.Nullable;
-import org.keelfs.base.FsException;
+import org.keelfs.cli.admin.UnitOptions;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.model.ErasureCode;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.TypeConversionException;
 
 /** The options that choose the form of packs. */
 public final class ParityOptions {
     @Option(
             names = "--parity",
             paramLabel = "xor|K+M",
-            converter = CodeConverter.class,
+            converter = UnitOptions.CodeConverter.class,
             description =
                     "Store K data and M parity fragments instead of replicas, such as 4+2; xor is 2+1.")
     @Nullable ErasureCode code;
 
     @Option(names = "--lz4", description = "Compress; needs --parity.")
     boolean lz4;
-
-    /** Reads the value of {@code --parity}. */
-    public static final class CodeConverter implements ITypeConverter<ErasureCode> {
-        @Override
-        public ErasureCode convert(String text) {
-            try {
-                return ErasureCode.parse(text);
-            } catch (FsException e) {
-                throw new TypeConversionException(e.getMessage());
-            }
-        }
-    }
 
     /** Null: no code is given. Then {@code --lz4} is refused. */
     public @Nullable ErasureCode code() {
