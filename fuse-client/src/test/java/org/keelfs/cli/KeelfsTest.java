@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.ByteArrayOutputStream;
 import java.io.FileOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.net.BindException;
 import java.nio.channels.Channels;
@@ -295,5 +296,14 @@ final class KeelfsTest {
                                                 .filter(line -> line.startsWith("  " + name + " "))
                                                 .count(),
                                         name + " in CommandGroups"));
+    }
+
+    @Test
+    void downLeavesTheDirectoryOfCoordAlone(@TempDir Path run) throws IOException {
+        Path options =
+                Files.createFile(Files.createDirectory(run.resolve("conf")).resolve("coord.yaml"));
+        assertEquals(ExitCode.FAILURE, Keelfs.run("down", "--purge", "--dir", run.toString()));
+        assertTrue(onlyErrorLine().contains("Ctrl-C"), () -> onlyErrorLine());
+        assertTrue(Files.exists(options));
     }
 }

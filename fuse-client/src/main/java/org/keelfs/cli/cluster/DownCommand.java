@@ -64,6 +64,12 @@ public final class DownCommand implements Callable<Integer> {
             throw new CliException(ExitCode.FAILURE, directory + " was not made by scripts/up");
         }
         var cluster = new LocalCluster(directory.toRealPath(), 0);
+        if (Files.exists(cluster.paths().coord())) {
+            // These servers have no pid files, so a purge would remove their stores while they run.
+            throw new CliException(
+                    ExitCode.FAILURE,
+                    directory + " belongs to `keelfs node` and `coord`: stop them with Ctrl-C");
+        }
         try (var _ = cluster.lock()) {
 
             stop(cluster, new LocalProcesses(cluster, Map.of()));
