@@ -45,7 +45,7 @@ final class CallAnswers {
             case LocalLog.StoreIsClosed e ->
                     request.fail(RpcStatus.UNREACHABLE, String.valueOf(e.getMessage()));
             case Throwable e -> {
-                String who = request.peer().commonName();
+                String who = request.callerName();
                 String more = LIMITED.admit(List.of(who, request.method()));
                 if (more != null) {
                     LOG.error("{} of {} failed{}", request.method(), who, more, e);

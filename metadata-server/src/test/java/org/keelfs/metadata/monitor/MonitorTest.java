@@ -1,6 +1,8 @@
 package org.keelfs.metadata.monitor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import java.io.IOException;
 import java.lang.reflect.Proxy;
@@ -9,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -16,13 +19,18 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.metadata.log.LocalLog;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.service.QuotaLists;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRoutes;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
+import org.keelfs.wire.proto.QuotaProto.ListQuotasRequest;
 
 @Timeout(60)
 final class MonitorTest {
@@ -147,5 +155,32 @@ final class MonitorTest {
         }
 
         assertEquals(0, mails("Subject"));
+    }
+
+    @Test
+    @Timeout(10)
+    void aBugInAnOwnCallIsAnsweredAtOnce() {
+        var broken =
+                (MetadataLog)
+                        Proxy.newProxyInstance(
+                                getClass().getClassLoader(),
+                                new Class<?>[] {MetadataLog.class},
+                                (_, _, _) -> {
+                                    throw new IllegalStateException("a bug");
+                                });
+        var routes = new RpcRoutes();
+        new QuotaLists(broken, Runnable::run).addTo(routes);
+        var calls = new OwnCalls(rpc -> routes.decoded(rpc).run());
+        var failure =
+                assertThrows(
+                        CompletionException.class,
+                        () ->
+                                calls.call(
+                                        RpcMethod.LIST_QUOTAS,
+                                        ListQuotasRequest.getDefaultInstance(),
+                                        ListQuotasReply.class));
+        assertEquals(
+                RpcStatus.FAILED,
+                assertInstanceOf(RpcException.class, failure.getCause()).status());
     }
 }
