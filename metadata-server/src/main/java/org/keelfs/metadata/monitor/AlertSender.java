@@ -18,6 +18,7 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.metadata.monitor.Alerts.Alert;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /** Sends alerts: to the log, to a web address and by mail. Thread-safe. */
 public final class AlertSender implements AutoCloseable {
@@ -84,7 +85,10 @@ public final class AlertSender implements AutoCloseable {
                     LOG.warn("The alert did not reach {}: {}", to, e.getMessage());
                 }
                 if (attempt == ATTEMPTS || closed.await(pauseMs, TimeUnit.MILLISECONDS)) {
-                    LOG.error("Gave up sending an alert to {}: {}", to, alert.text());
+                    // An error causes an alert. The failure of that alert must not cause the next
+                    // one.
+                    LOG.atLevel(LogErrorAlerts.isOfMember(alert.key()) ? Level.WARN : Level.ERROR)
+                            .log("Gave up sending an alert to {}: {}", to, alert.text());
                     return;
                 }
                 pauseMs *= 2;

@@ -18,7 +18,14 @@ final class LogErrorAlerts {
     /** Errors with shorter pauses between them share one alert. */
     private static final long RECENT_MS = Duration.ofMinutes(10).toMillis();
 
+    private static final String MEMBER_KEY = "member-log:";
+
     private LogErrorAlerts() {}
+
+    /** Whether an alert with this key is about an error in the log of a metadata server. */
+    static boolean isOfMember(String key) {
+        return key.startsWith(MEMBER_KEY);
+    }
 
     /**
      * One concern for each server with a recent error.
@@ -32,7 +39,7 @@ final class LogErrorAlerts {
                 String name = member.getMember().getName();
                 all.add(
                         concern(
-                                "member-log:" + name,
+                                MEMBER_KEY + name,
                                 "metadata server " + name,
                                 member.getMember().getHost(),
                                 member.getLastErrorMs()));

@@ -2,8 +2,13 @@ package org.keelfs.metadata.monitor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Concern;
@@ -11,6 +16,7 @@ import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
+import org.slf4j.LoggerFactory;
 
 final class LogErrorAlertsTest {
     private static final long MINUTE = 60_000;
@@ -81,6 +87,41 @@ final class LogErrorAlertsTest {
     void anAbsurdTimeCausesNoAlert() {
         for (long errorMs : new long[] {Long.MIN_VALUE, -1, AT + 60 * MINUTE, Long.MAX_VALUE}) {
             assertEquals(List.of(), LogErrorAlerts.of(status(errorMs, errorMs, 0), AT));
+        }
+    }
+
+    /** The level of the line with which a sender gives up an alert. */
+    private static Level lastLevel(Alerts.Alert alert) {
+        var logger = (ch.qos.logback.classic.Logger) LoggerFactory.getLogger(AlertSender.class);
+        var lines = new ListAppender<ILoggingEvent>();
+        lines.start();
+        logger.addAppender(lines);
+        // No server listens on port 1.
+        var targets = new AlertSender.Targets("http://127.0.0.1:1/", "", Path.of("unused"));
+        var sender = new AlertSender("prod", targets, Runnable::run);
+        sender.close(); // A closed sender gives up after its first attempt.
+        try {
+            sender.send(alert);
+        } finally {
+            logger.detachAppender(lines);
+        }
+        return lines.list.stream()
+                .filter(
+                        line ->
+                                line.getFormattedMessage()
+                                        .matches("Gave up .*" + Pattern.quote(alert.text())))
+                .findFirst()
+                .orElseThrow()
+                .getLevel();
+    }
+
+    @Test
+    void aBrokenWebhookIsAnErrorButDoesNotRenewTheAlertAboutThatError() {
+        assertEquals(Level.ERROR, lastLevel(new Alerts.Alert("disk:3", "a bad disk", AT, false)));
+        Concern error = LogErrorAlerts.of(status(AT, 0, 0), AT).getFirst();
+        for (boolean over : new boolean[] {false, true}) {
+            assertEquals(
+                    Level.WARN, lastLevel(new Alerts.Alert(error.key(), error.text(), AT, over)));
         }
     }
 }
