@@ -49,6 +49,11 @@ function make(tag, attributes, ...children) {
   return element;
 }
 
+/** A text with a smaller line below it, unless that line is empty. */
+function noted(text, note) {
+  return note ? make('span', {}, text, make('small', {}, note)) : text;
+}
+
 /** Fills a table. A row is a list of texts, elements, or [text, class]. */
 function fill(table, rows) {
   const labels = [...table.querySelectorAll('th')].map((th) => th.textContent);
@@ -85,7 +90,9 @@ function showFigures(view) {
   $('space').textContent = `${bytes(view.usedBytes)} of ${bytes(view.totalBytes)}`;
   $('space-used').value = view.totalBytes ? view.usedBytes / view.totalBytes : 0;
   $('full').textContent = view.daysLeft === null ? 'Use does not grow, or is not known yet' : `Full in about ${days(view.daysLeft)}`;
-  const packs = view.cluster.packs;
+  const { packs, inodes, chunks, leases, deletedChunksWaiting } = view.cluster;
+  $('counts').textContent = [plural(inodes, 'inode'), plural(chunks, 'chunk'), plural(leases, 'lease'),
+    ...(deletedChunksWaiting ? [`${plural(deletedChunksWaiting, 'deleted chunk')} waiting`] : [])].join(', ');
   $('packs').hidden = packs.packs === 0;
   $('packs').textContent = `${bytes(Math.max(0, packs.savedBytes))} saved by ${plural(packs.packs, 'pack')}`;
   for (const kind of KINDS) {
@@ -102,18 +109,20 @@ const STATES = { up: 'good', silent: 'bad', unreachable: 'bad', 'healing-away': 
 function showNodes(cluster) {
   const healing = cluster.healing;
   $('healing').firstElementChild.textContent = healing.paused ? 'Healing is paused.'
-    : healing.chunksMoving ? `Healing ${plural(healing.chunksMoving, 'chunk')}.` : 'Healing is idle.';
+    : healing.chunksMoving ? `Healing ${plural(healing.chunksMoving, 'chunk')}, with at most ${bytes(healing.bytesPerSecondMax)}/s for each node. ${bytes(healing.bytesMoved)} are done.`
+      : healing.needs ? `Healing waits: ${healing.needs}` : 'Healing is idle.';
   const pause = $('pause');
   pause.textContent = healing.paused ? 'Resume healing' : 'Pause healing';
   pause.onclick = () => act(healing.paused ? 'resume-healing' : 'pause-healing', '', healing.paused
     ? 'Resume healing?' : 'Pause healing? Chunks that lose a replica are not copied until you resume it.');
   const nodes = [...cluster.nodes].sort((a, b) => a.rack.localeCompare(b.rack) || a.id - b.id);
   fill($('nodes'), nodes.map((node) => [
-    `${node.name} (${node.id})`,
+    noted(`${node.name} (${node.id})`, node.address),
     node.rack || '-',
     [node.state === 'silent' ? `silent for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
     node.diskFailing ? ['failing: replace it', 'bad']
       : node.diskErrors ? [plural(node.diskErrors, 'error'), 'bad'] : ['good', 'good'],
+    scrub(node),
     [`${bytes(node.freeBytes)} of ${bytes(node.totalBytes)}`, node.freeBytes < node.totalBytes / 10 ? 'bad' : ''],
     node.chunks.toLocaleString('en'),
     `${bytes(node.bytesPerSecond)}/s`,
@@ -121,6 +130,12 @@ function showNodes(cluster) {
     moment(node.lastErrorMs),
     changes(node),
   ]));
+}
+
+function scrub(node) {
+  const found = [[node.damagedSectors, 'damaged'], [node.repairedSectors, 'repaired']]
+    .filter(([sectors]) => sectors > 0).map(([sectors, state]) => `${plural(sectors, 'sector')} ${state}`);
+  return [noted(node.lastScrubMs ? moment(node.lastScrubMs) : 'none yet', found.join(', ')), node.damagedSectors > 0 ? 'bad' : ''];
 }
 
 function changes(node) {
@@ -155,12 +170,15 @@ function showMounts(mounts) {
     const slowest = all.filter(([, now]) => now.perSecond).sort((a, b) => b[1].p99Ms - a[1].p99Ms)[0];
     const silent = mount.silentSeconds > 15 ? [`silent for ${Math.round(mount.silentSeconds)} s`, 'bad'] : null;
     return [
-      mount.mount,
+      noted(mount.mount, mount.address.replace(/^.*\//, '')),
       mount.volume,
       `${bytes(mount.operations.read?.bytesPerSecond ?? 0)}/s`,
       `${bytes(mount.operations.write?.bytesPerSecond ?? 0)}/s`,
       `${count(all.reduce((sum, [, now]) => sum + now.perSecond, 0))}/s`,
       slowest ? `${slowest[0]}: ${milliseconds(slowest[1].p99Ms)}` : '-',
+      mount.transport ? noted(`${mount.transport.toUpperCase()}, relay ${mount.relay}`,
+        mount.relayedBytes ? `${bytes(mount.relayedBytes)} relayed` : '') : '-',
+      mount.rack || '-',
       mount.version || '-',
       silent ?? (mount.waits.length ? [make('span', {}, ...mount.waits.map((wait) =>
         make('div', {}, words(wait)))), 'warn'] : '-'),

@@ -1,5 +1,5 @@
 'use strict';
-// Shows users, groups, roles and hosts, and sends the orders about them. No password is typed here.
+// Shows users, groups, roles, hosts and certificates, and sends the orders about them. No password is typed here.
 
 const $ = (id) => document.getElementById(id);
 const LOSS = 'Mounts that lose a right also lose their unsent changes.';
@@ -92,6 +92,7 @@ async function show() {
   fill($('groups'), all.groups.map(groupRow));
   fill($('roles'), all.roles.map(roleRow));
   fill($('hosts'), all.hosts.map((host) => [host.name, host.role, host.uids, host.gids]));
+  fill($('certificates'), all.certificates.map((each) => [each.name, each.role ?? '-', each.state, each.issued ?? '-', each.validUntil ?? '-']));
 }
 
 for (const form of document.querySelectorAll('form.order')) {

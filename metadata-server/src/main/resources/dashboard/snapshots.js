@@ -1,15 +1,6 @@
 'use strict';
 // Shows the volumes that have snapshots or a schedule, and the snapshots of one of them, the newest first.
 
-const time = (ms) => (ms ? new Date(ms).toLocaleString() : '');
-const element = (tag, properties) => Object.assign(document.createElement(tag), properties);
-
-async function load(path) {
-  const answer = await fetch(path);
-  if (!answer.ok) throw new Error(await answer.text());
-  return answer.json();
-}
-
 function volumeRow(each) {
   const link = element('a', { href: `snapshots.html?${new URLSearchParams({ volume: each.volume })}`, textContent: each.volume });
   const attempt = each.failure ? element('span', { className: 'bad', textContent: each.failure }) : each.keep && 'no failure';

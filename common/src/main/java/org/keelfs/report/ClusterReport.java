@@ -167,6 +167,10 @@ public record ClusterReport(
      * @param mount host and directory
      * @param address of its connection; empty: it has none
      * @param clockAheadSeconds of the server's clock
+     * @param transport tcp or quic; empty before the first report
+     * @param relay the setting: auto, on or off
+     * @param relayedBytes sent through relays since the start of the mount
+     * @param rack the setting; empty: that of a node on its host
      * @param operations by kind: read, write, fsync, metadata
      */
     public record MountSummary(
@@ -176,6 +180,10 @@ public record ClusterReport(
             String address,
             double silentSeconds,
             double clockAheadSeconds,
+            String transport,
+            String relay,
+            long relayedBytes,
+            String rack,
             Map<String, Operations> operations,
             List<Waiting> waits) {}
 
@@ -201,6 +209,10 @@ public record ClusterReport(
                 mount.getAddress(),
                 mount.getSilentMs() / 1e3,
                 mount.getClockAheadMs() / 1e3,
+                mount.getNetwork().getTransport(),
+                mount.getNetwork().getRelay(),
+                mount.getNetwork().getRelayedBytes(),
+                mount.getNetwork().getRack(),
                 operations(mount.getOperationsList()),
                 mount.getWaitsList().stream()
                         .map(

@@ -13,6 +13,8 @@ import org.keelfs.wire.proto.MetadataProto.StatusReply;
  * @param dataBytes of the packed chunks, before compression and deduplication
  * @param storedBytes of all fragments
  * @param savedBytes what the replicas of these chunks would take more
+ * @param dedupSavedBytes the part of the saved bytes that deduplication alone would save
+ * @param lz4SavedBytes the part that compression adds to this; parity saves the rest
  * @param degraded packs that miss fragments, and have at least k good ones
  * @param unreadable packs with fewer than k good fragments on the nodes that answer
  * @param crowded packs with more than m fragments on one host
@@ -22,6 +24,8 @@ public record PackReport(
         long dataBytes,
         long storedBytes,
         long savedBytes,
+        long dedupSavedBytes,
+        long lz4SavedBytes,
         long degraded,
         long unreadable,
         long crowded) {
@@ -32,6 +36,8 @@ public record PackReport(
                 counts.getDataBytes(),
                 counts.getStoredBytes(),
                 counts.getReplicaBytes() - counts.getStoredBytes(),
+                counts.getDedupSavedBytes(),
+                counts.getLz4SavedBytes(),
                 counts.getDegraded(),
                 counts.getUnreadable(),
                 counts.getCrowded());

@@ -119,7 +119,12 @@ final class StoredPacks implements PackTables {
         }
         PackTotalsValue in = RowMessages.parse(PackTotalsValue.parser(), value);
         return new PackTotals(
-                in.getPacks(), in.getDataSectors(), in.getReplicaSectors(), in.getStoredSectors());
+                in.getPacks(),
+                in.getDataSectors(),
+                in.getReplicaSectors(),
+                in.getStoredSectors(),
+                in.getDedupSectors(),
+                in.getLz4Sectors());
     }
 
     @Override
@@ -136,6 +141,8 @@ final class StoredPacks implements PackTables {
                         .setDataSectors(sums.dataSectors())
                         .setReplicaSectors(sums.replicaSectors())
                         .setStoredSectors(sums.storedSectors())
+                        .setDedupSectors(sums.dedupSectors())
+                        .setLz4Sectors(sums.lz4Sectors())
                         .build()
                         .toByteArray());
     }

@@ -144,7 +144,7 @@ final class PackRulesTest {
     void aPackLastsAsLongAsAChunkLiesOverIt() {
         rules.commit(tables, draft(WRITER, AT, CHUNK, PACK), HASHES);
         assertEquals(List.of(1L), garbage());
-        assertEquals(new PackTotals(1, 256, 768, 390), tables.packs().totals());
+        assertEquals(new PackTotals(1, 256, 768, 390, 0, 0), tables.packs().totals());
         ChunkRow over =
                 Objects.requireNonNull(
                         new ChunkChange.OverPack(AT, CHUNK, EPOCH, 9, NODES).apply(tables));
@@ -157,7 +157,7 @@ final class PackRulesTest {
         assertNull(tables.packs().packOf(new ChunkId(11)));
         assertEquals(
                 20, Objects.requireNonNull(tables.packs().withFingerprint(1, new byte[32])).id());
-        assertEquals(new PackTotals(1, 256, 768, 390), tables.packs().totals());
+        assertEquals(new PackTotals(1, 256, 768, 390, 0, 0), tables.packs().totals());
     }
 
     @Test

@@ -21,6 +21,7 @@ import org.keelfs.client.block.Attachment;
 import org.keelfs.client.block.BlockDevices;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.DeviceNames;
 import org.keelfs.report.Units;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -247,7 +248,7 @@ public final class BlockCommand {
                                 .filter(
                                         file ->
                                                 file.attributes().isRegular()
-                                                        && BlockDevices.isName(file.name()))
+                                                        && DeviceNames.isName(file.name()))
                                 .map(file -> listed(session, file.name(), file.attributes()))
                                 .toList();
             }
@@ -271,8 +272,8 @@ public final class BlockCommand {
         private static List<VolumeFiles.Listed> files(VolumeSession session) {
             try {
                 boolean isDirectory =
-                        session.files().attributes(BlockDevices.DIRECTORY).isDirectory();
-                return isDirectory ? session.files().list(BlockDevices.DIRECTORY) : List.of();
+                        session.files().attributes(DeviceNames.DIRECTORY).isDirectory();
+                return isDirectory ? session.files().list(DeviceNames.DIRECTORY) : List.of();
             } catch (FsException e) {
                 if (e.errno() != Errno.ENOENT) {
                     throw e;

@@ -13,11 +13,11 @@ import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.Progress;
-import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.pack.PackOptions;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Name;
+import org.keelfs.namespace.DeviceNames;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -65,7 +65,7 @@ public final class PutCommand implements Callable<Integer> {
                 var progress =
                         new Progress(name, file.equals("-") ? 0 : Files.size(Path.of(file)))) {
             List<Name> path = VolumeFiles.components(name);
-            if (path.size() == 2 && path.getFirst().equals(Name.of(BlockDevices.DIRECTORY))) {
+            if (path.size() == 2 && path.getFirst().equals(Name.of(DeviceNames.DIRECTORY))) {
                 session.devices().requireUnused(path.getLast().toString());
             }
             try {

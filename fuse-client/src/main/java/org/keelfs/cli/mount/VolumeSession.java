@@ -7,6 +7,7 @@ import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -36,6 +37,7 @@ import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
+import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 import org.keelfs.wire.proto.PeopleProto.NamedId;
 import org.keelfs.wire.proto.PeopleProto.ResolveNamesRequest;
 import picocli.CommandLine.Option;
@@ -295,6 +297,11 @@ public final class VolumeSession implements AutoCloseable {
     /** Gives a file the chunks of another one, which is not shorter. */
     public void cloneFile(InodeId source, InodeId target) {
         stack.checked().cloneFile(call, source, target);
+    }
+
+    /** Tells the metadata server what a packer does, for the dashboard. */
+    public void reportPackRun(Supplier<PackRunCounts> counts) {
+        stack.inspector().reportPackRun(counts);
     }
 
     /** A new packer. The caller closes it. */

@@ -23,6 +23,7 @@ import org.keelfs.client.api.FileLock;
 import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.pack.Packer;
 import org.keelfs.model.InodeId;
+import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -114,9 +115,14 @@ final class PackRunCommand implements Callable<Integer> {
     }
 
     private void pack(VolumeSession session, PackRuleSet rules, String top) {
+        // The tally goes on through all volumes.
+        PackTally.RunSummary before = tally.summary();
+        session.reportPackRun(() -> tally.summary().since(before).build());
         try (Packer packer = session.packer()) {
             new PackRun(session, packer, rules, tally).pack(top);
         }
+        PackRunCounts result = tally.summary().since(before).setFinished(true).build();
+        session.reportPackRun(() -> result);
     }
 
     /** Returns whether there was a rule. A volume that fails does not stop the others. */

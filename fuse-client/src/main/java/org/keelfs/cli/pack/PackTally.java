@@ -7,6 +7,7 @@ import java.util.Map;
 import org.keelfs.base.Plural;
 import org.keelfs.client.pack.PackResult;
 import org.keelfs.report.Units;
+import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 
 /** Counts what a run does. Thread-safe. */
 final class PackTally {
@@ -48,6 +49,19 @@ final class PackTally {
             long rootOnlyFiles,
             long failedFiles,
             List<String> failures) {
+        /** The work after an earlier summary of the same run. */
+        PackRunCounts.Builder since(RunSummary before) {
+            return PackRunCounts.newBuilder()
+                    .setChunks(
+                            packedChunks
+                                    + deduplicatedChunks
+                                    - before.packedChunks
+                                    - before.deduplicatedChunks)
+                    .setDataBytes(dataBytes - before.dataBytes)
+                    .setStoredBytes(storedBytes - before.storedBytes)
+                    .setFailedFiles(failedFiles - before.failedFiles);
+        }
+
         /** One line, and further ones if files were left out. */
         String text() {
             String done =

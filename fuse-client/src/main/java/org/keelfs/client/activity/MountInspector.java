@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.Activity.Done;
 import org.keelfs.client.activity.Activity.Kind;
 import org.keelfs.metrics.Latencies;
@@ -18,6 +20,7 @@ import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.LatenciesValue;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.OperationsReport;
+import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
 import org.keelfs.wire.proto.MetadataProto.WaitReport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -96,6 +99,8 @@ public final class MountInspector implements Inspector {
     private Map<Long, Long> logAt = new HashMap<>();
 
     private volatile List<WaitReport> reported = List.of();
+
+    private volatile @Nullable Supplier<PackRunCounts> packRun;
 
     /**
      * @param directory where the volume is mounted
@@ -244,6 +249,11 @@ public final class MountInspector implements Inspector {
                         .toList();
     }
 
+    /** Adds the counts of a packer to all further reports. The supplier must not wait. */
+    public void reportPackRun(Supplier<PackRunCounts> counts) {
+        packRun = counts;
+    }
+
     /** The report for the metadata server. Never waits. */
     public MountReport report() {
         var report =
@@ -263,6 +273,10 @@ public final class MountInspector implements Inspector {
                                     LatenciesValue.newBuilder()
                                             .addAllCounts(latencies.counts())
                                             .setSumNs(latencies.sumNs())));
+        }
+        Supplier<PackRunCounts> run = packRun;
+        if (run != null) {
+            report.setPackRun(run.get());
         }
         return report.build();
     }

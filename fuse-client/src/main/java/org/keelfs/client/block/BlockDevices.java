@@ -3,7 +3,6 @@ package org.keelfs.client.block;
 import java.util.List;
 import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -17,18 +16,15 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.model.SectorRun;
+import org.keelfs.namespace.DeviceNames;
 import org.keelfs.namespace.Modes;
 
 /**
- * The block devices of a volume: the regular files in its directory {@value #DIRECTORY}. Changes
+ * The block devices of a volume: the regular files in its directory {@code block-devices}. Changes
  * are durable when a method returns. Methods throw {@link FsException} with a line for the user.
  * Used by one thread.
  */
 public final class BlockDevices {
-    /** Name of the directory, in the root of the volume. */
-    public static final String DIRECTORY = "block-devices";
-
-    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,63}");
     private static final int DIRECTORY_MODE = 0755;
     private static final int DEVICE_MODE = 0600;
 
@@ -165,7 +161,7 @@ public final class BlockDevices {
 
     /** Throws EBUSY if a host uses a device of this name. */
     public void requireUnused(String name) {
-        Attributes device = isName(name) ? findOrNull(name) : null;
+        Attributes device = DeviceNames.isName(name) ? findOrNull(name) : null;
         List<String> users = device == null ? List.of() : users(device.inode());
         if (!users.isEmpty()) {
             throw new FsException(Errno.EBUSY, name + " is in use by " + String.join(", ", users));
@@ -245,7 +241,7 @@ public final class BlockDevices {
 
     private @Nullable Attributes findOrNull(String name) {
         Name entry = entry(name);
-        Attributes directory = lookup(InodeId.ROOT, Name.of(DIRECTORY));
+        Attributes directory = lookup(InodeId.ROOT, Name.of(DeviceNames.DIRECTORY));
         Attributes device =
                 directory == null || !directory.isDirectory()
                         ? null
@@ -255,7 +251,7 @@ public final class BlockDevices {
 
     /** Makes the directory if need be. */
     private InodeId directory() {
-        Name name = Name.of(DIRECTORY);
+        Name name = Name.of(DeviceNames.DIRECTORY);
         if (lookup(InodeId.ROOT, name) == null) {
             try {
                 var _ = parts.names().makeDirectory(call, InodeId.ROOT, name, DIRECTORY_MODE);
@@ -268,7 +264,7 @@ public final class BlockDevices {
         Attributes directory = parts.names().lookup(call, InodeId.ROOT, name).attributes();
         if (!directory.isDirectory()) {
             throw new FsException(
-                    Errno.ENOTDIR, "/" + DIRECTORY + " of the volume is no directory");
+                    Errno.ENOTDIR, "/" + DeviceNames.DIRECTORY + " of the volume is no directory");
         }
         return directory.inode();
     }
@@ -288,13 +284,8 @@ public final class BlockDevices {
         files.fsyncDirectory(call, InodeId.ROOT, 0, false);
     }
 
-    /** Whether a file of this name can be a device. */
-    public static boolean isName(String name) {
-        return NAME.matcher(name).matches();
-    }
-
     private static Name entry(String name) {
-        if (!isName(name)) {
+        if (!DeviceNames.isName(name)) {
             throw new FsException(
                     Errno.EINVAL,
                     "the name of a device has up to 64 letters, digits, '.', '_' and '-', and begins with a letter or digit");

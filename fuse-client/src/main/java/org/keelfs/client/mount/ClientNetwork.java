@@ -7,6 +7,7 @@ import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.rpc.RpcConfig;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.security.tls.TlsIdentity;
+import org.keelfs.wire.proto.MetadataProto.MountNetwork;
 
 /** Makes the connections of a client. */
 final class ClientNetwork {
@@ -27,5 +28,16 @@ final class ClientNetwork {
                 (name, host, port) -> transport.connectToNode(name, host, port, NODE_CONNECTIONS),
                 quorum.withRelay(config.relayMode()),
                 new ClientLocation(Host.name(), config.rack()));
+    }
+
+    /** The part of a mount's report about its network. */
+    static MountNetwork report(MountConfig config, NodeConnections nodes) {
+        return MountNetwork.newBuilder()
+                .setTransport(config.transport())
+                .setRelay(config.relay())
+                // The server refuses a renewal with a text above 255 bytes.
+                .setRack("%.60s".formatted(config.rack()))
+                .setRelayedBytes(nodes.relay().relayedBytes())
+                .build();
     }
 }

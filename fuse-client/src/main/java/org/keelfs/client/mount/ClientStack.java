@@ -425,6 +425,7 @@ public final class ClientStack implements AutoCloseable {
             }
             return accesses.addTo(nodes.missed().addTo(inspector.report())).toBuilder()
                     .setKeyGeneration(keeper.keys().generation())
+                    .setNetwork(ClientNetwork.report(config, nodes))
                     .build();
         }
 

@@ -6,15 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
-import java.net.Socket;
-import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileStore;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.time.Year;
+import java.time.ZoneId;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -22,15 +21,21 @@ import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.MethodOrderer;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.StoreDamage;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.metadata.store.RocksStore;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.MonitorTables.SpacePoint;
@@ -38,14 +43,21 @@ import org.openqa.selenium.Keys;
 
 /**
  * The dashboard answers four questions within a minute each: which disk is failing, which mount
- * writes most, why a program hangs, and when the cluster will be full. Screenshots are in
- * target/screenshots.
+ * writes most, why a program hangs, and when the cluster will be full. The tests with an order come
+ * last, because they leave the cluster changed. Their screenshots in target/screenshots are the
+ * pictures of the documents. {@code DashboardAccessTest} checks the login.
  */
+@Tag(Tags.WORKLOADS)
+@TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class DashboardTest {
     private static final Duration SHELL = Duration.ofSeconds(90);
     private static final Path SCREENSHOTS = Path.of("target/screenshots").toAbsolutePath();
+
+    /** For programs that run until the cluster ends. */
+    private static final Duration ALL_TESTS = Duration.ofMinutes(20);
+
     private static final int NODES = 4;
     private static final int DAYS = 30;
 
@@ -122,8 +134,35 @@ final class DashboardTest {
     /** For the documentation: without the names of this host. */
     private void screenshot(String name) throws IOException {
         String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-        browser.replace(host + ":" + cluster.directory(), "db1:/srv");
-        browser.screenshot(SCREENSHOTS.resolve(name + ".png"));
+        // An update of the page brings the names back.
+        do {
+            browser.replace(host + ":" + cluster.directory(), "db1:/srv");
+            browser.replace(host + ":", "db1:");
+            browser.screenshot(SCREENSHOTS.resolve(name + ".png"));
+        } while (!host.equals("db1") && browser.text("body").contains(host + ":"));
+        assertFalse(browser.text("body").contains(directory.toString()));
+    }
+
+    /** Takes the whole page. */
+    private void screenshotOfPage(String name) throws IOException {
+        browser.resize(1280, 100, false);
+        int height =
+                ((Number) browser.script("return document.documentElement.scrollHeight"))
+                        .intValue();
+        browser.resize(1280, height, false);
+        screenshot(name);
+        browser.resize(1280, 1000, false);
+    }
+
+    /** The command line of this cluster, for a script. */
+    private String keelfs(String arguments) {
+        return "'%s/scripts/keelfs' %s --dir '%s'"
+                .formatted(System.getProperty("keelfs.root"), arguments, cluster.directory());
+    }
+
+    private void showCluster() {
+        browser.element("nav a[href='/']").click();
+        browser.await("#nodes", "node" + NODES);
     }
 
     @AfterAll
@@ -159,7 +198,9 @@ final class DashboardTest {
             hangs = cluster.inBackground("cat report", SHELL);
             browser.await("#mounts", "(cat) waits");
             browser.await("#waiting", "for the lease of /report, which is with ");
+            browser.resize(1280, 400, false);
             screenshot("waits");
+            browser.resize(1280, 1000, false);
         } finally {
             cluster.resume("mount2");
         }
@@ -177,15 +218,99 @@ final class DashboardTest {
             browser.await("#entries tbody tr:first-child", "mkdir ok main:/audited/<img src=x>");
             assertEquals(0L, browser.script("return document.images.length"));
         } finally {
-            browser.open(link());
-            browser.await("#nodes", "node" + NODES);
+            showCluster();
         }
     }
 
     @Test
+    @Order(Order.DEFAULT + 1)
+    void thePagePacksShowsSavingsRulesAndRuns() throws IOException {
+        // Two equal files of 12 MiB, of which LZ4 removes a third.
+        cluster.shell(
+                        "mkdir archive '<i>'; { head -c 8M /dev/urandom; head -c 4M <(yes); } | tee archive/a.iso > archive/b.iso; sync archive/* .",
+                        SHELL)
+                .orThrow();
+        cluster.admin(
+                        "pack",
+                        "rule",
+                        "/archive",
+                        "--parity",
+                        "xor",
+                        "--after",
+                        "0s",
+                        "--lz4",
+                        "--dedup",
+                        "*.iso")
+                .orThrow();
+        cluster.admin("pack", "rule", "/<i>", "--parity", "xor").orThrow();
+        // One after the other: the second file then finds the pack of the first.
+        cluster.admin("pack", "run", "/archive/a.iso").orThrow();
+        cluster.admin("pack", "run").orThrow();
+        browser.await("#packs", "60 MiB saved by 1 pack");
+        try {
+            browser.element("nav a[href='packs.html']").click();
+            browser.await("#rules", "main /archive at once 2+1 yes *.iso 1.0 MiB");
+            browser.await("#rules", "main /<i> 7d 2+1 no - 1.0 MiB");
+            assertEquals(
+                    List.of("24.0 MiB", "36.0 MiB"),
+                    List.of(browser.text("#data"), browser.text("#dedup")));
+            for (String figure : List.of("#stored", "#lz4", "#parity")) {
+                assertEquals(
+                        12,
+                        Double.parseDouble(browser.text(figure).replace(" MiB", "")),
+                        0.3,
+                        figure);
+            }
+            String run = browser.text("#runs tbody");
+            assertTrue(run.matches("(?s)main \\S+ finished .* 1 12.0 MiB 0 B 0"), run);
+            browser.replace("/<i>", "/backups");
+            screenshotOfPage("packs");
+        } finally {
+            showCluster();
+        }
+    }
+
+    @Test
+    @Order(Order.DEFAULT + 2)
+    void thePageBlockDevicesNamesTheirUsersAndMountsShowTheirNetwork() throws IOException {
+        cluster.admin("block", "create", "vm1", "--size", "10G").orThrow();
+        cluster.admin("block", "create", "quorum", "--size", "1G", "--shared").orThrow();
+        cluster.shell("head -c 4096 /dev/urandom | " + keelfs("block write vm1 0"), SHELL)
+                .orThrow();
+        String serve =
+                keelfs(
+                        "block serve vm1 --transport quic --socket '"
+                                + directory.resolve("vm1")
+                                + "'");
+        var _ =
+                cluster.inBackground(
+                        "cd /; KEELFS_RELAY=on KEELFS_RACK=rack2 exec " + serve, ALL_TESTS);
+        browser.await("#mounts", "QUIC, relay on rack2");
+        browser.await("#mounts", "TCP, relay auto -");
+        try {
+            Cluster.await(
+                    SHELL,
+                    "the user of vm1",
+                    () -> {
+                        browser.element("nav a[href='devices.html']").click();
+                        browser.await("#devices", "main quorum shared 1.0 GiB - -");
+                        return browser.text("#devices").contains(":block device vm1 (pid ");
+                    });
+            browser.await("#devices", "main vm1 single 10.0 GiB 4.0 KiB");
+            screenshotOfPage("devices");
+        } finally {
+            showCluster();
+        }
+    }
+
+    @Test
+    @Order(Order.DEFAULT + 3)
     void whichMetadataServerLeads() {
         browser.await("#servers tbody td:nth-child(1)", "metadata1");
         browser.await("#servers tbody td:nth-child(3)", "leader");
+        cluster.up("--metadata", "3");
+        browser.await("#servers tbody tr:nth-child(3) td:nth-child(3)", "follower");
+        browser.await("#events", "metadata server metadata3 has joined");
     }
 
     @Test
@@ -197,6 +322,7 @@ final class DashboardTest {
     }
 
     @Test
+    @Order(Order.DEFAULT + 4)
     void whichDiskIsFailing() throws IOException {
         cluster.shell("head -c 40000000 /dev/urandom > big; sync big", SHELL).orThrow();
         String node =
@@ -215,9 +341,17 @@ final class DashboardTest {
         // The metadata server logs the bad disk as an error.
         browser.await("#events", "alert: metadata server metadata1 logged an error");
         browser.await("#servers tbody td:nth-child(6)", ":");
-        browser.resize(1280, 1900, false);
-        screenshot("dashboard");
-        browser.resize(1280, 1000, false);
+        browser.await("#nodes", "127.0.0.1:" + ConfigFiles.setting(cluster.config(node), "port"));
+        browser.await("#nodes", "sectors ");
+        browser.await(
+                "#nodes", "/" + Year.now(ZoneId.systemDefault()) + ","); // The time of a scrub.
+        String work =
+                "while :; do head -c 4M /dev/urandom > log; sync log; cat '%s/log' > /dev/null; sleep 0.3; done";
+        try (Background _ = cluster.inBackground(work.formatted(cluster.mount(2)), SHELL)) {
+            browser.await("#read", "MiB/s");
+            browser.await("#fsync-latency", "p99");
+            screenshotOfPage("dashboard");
+        }
         assertTrue(cluster.log("metadata1").contains("ALERT: node "));
     }
 
@@ -288,41 +422,6 @@ final class DashboardTest {
         texts.forEach((name, text) -> assertFalse(text.contains(password), name));
     }
 
-    /** The server keeps the headers of each connection in memory, before any login. */
-    @Test
-    void longHeadersEndTheConnection() {
-        String script =
-                """
-                ask() {
-                    printf 'GET / HTTP/1.1\\r\\nConnection: close\\r\\nX: %0*d\\r\\n\\r\\n' "$1" 0 |
-                        openssl s_client -quiet -connect 127.0.0.1:PORT 2>/dev/null | grep -c '^HTTP/1.1 401' || true
-                }
-                ask 8000; ask 20000
-                """
-                        .replace("PORT", Integer.toString(URI.create(link()).getPort()));
-        assertEquals("1\n0\n", cluster.shell(script, Duration.ofSeconds(60)).orThrow());
-    }
-
-    @Test
-    void idleConnectionsKeepNoBrowserOut() throws IOException {
-        int port = URI.create(link()).getPort();
-        var idle = new ArrayList<Socket>();
-        try {
-            for (int i = 0; i < 350; i++) {
-                idle.add(new Socket("127.0.0.1", port));
-            }
-            String script =
-                    "printf 'GET / HTTP/1.1\\r\\nConnection: close\\r\\n\\r\\n' | openssl s_client -quiet -connect 127.0.0.1:"
-                            + port
-                            + " 2>/dev/null | grep -c '^HTTP/1.1 401' || true";
-            assertEquals("1\n", cluster.shell(script, Duration.ofSeconds(60)).orThrow());
-        } finally {
-            for (Socket socket : idle) {
-                socket.close();
-            }
-        }
-    }
-
     private void submit(String form, String... fieldsAndValues) {
         for (int i = 0; i < fieldsAndValues.length; i += 2) {
             browser.element("#%s [name=%s]".formatted(form, fieldsAndValues[i]))
@@ -347,8 +446,7 @@ final class DashboardTest {
             browser.await("#users", "4321");
         } finally {
             cluster.admin("quota", "remove", "--user", "4321").orThrow();
-            browser.open(link());
-            browser.await("#nodes", "node" + NODES);
+            showCluster();
         }
     }
 
@@ -362,10 +460,10 @@ final class DashboardTest {
             browser.element("nav a[href='snapshots.html']").click();
             browser.await("#volumes", "9999d:1");
             browser.await("#snapshots", "schedule");
+            assertEquals("collapse", browser.element("#snapshots").getCssValue("border-collapse"));
         } finally {
             cluster.admin("snapshot", "schedule", "--off").orThrow();
-            browser.open(link());
-            browser.await("#nodes", "node" + NODES);
+            showCluster();
         }
     }
 
@@ -374,6 +472,7 @@ final class DashboardTest {
         browser.element("nav a[href='people.html']").click();
         try {
             browser.await("#hosts", "client");
+            browser.await("#certificates", "node1 node valid");
             submit("user-add", "name", "alice");
             browser.await("#outcome", "alice:keelfs-");
             String token = browser.text("#outcome").strip().replaceAll(".* ", "");
@@ -387,7 +486,7 @@ final class DashboardTest {
             submit("role-grant", "name", "staff", "role", "writer");
             browser.await("#roles", "writer");
             String script =
-                    "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami; echo her-password | $keelfs volume create diary --private --password-file -";
+                    "export XDG_CONFIG_HOME='%s'; keelfs='%s/scripts/keelfs'; echo her-password | $keelfs login %s; $keelfs whoami; echo her-password | $keelfs volume create diary --private --password-file -; $keelfs block create secret-disk --size 1M --volume diary; $keelfs pack rule /block-devices --parity xor --dedup secret-pattern --volume diary";
             String self =
                     cluster.shell(
                                     script.formatted(
@@ -406,24 +505,13 @@ final class DashboardTest {
                     browser.script("return document.querySelectorAll('[type=password]').length"));
             browser.element("nav a[href='usage.html']").click();
             browser.await("#volumes", "diary private, owner alice");
+            for (String page : List.of("devices", "packs")) {
+                browser.element("nav a[href='" + page + ".html']").click();
+                browser.await("#private", "encrypted (diary)");
+                assertFalse(browser.text("main").contains("secret"), browser.text("main"));
+            }
         } finally {
-            browser.open(link());
-            browser.await("#nodes", "node" + NODES);
-        }
-    }
-
-    @Test
-    void aLinkWorksOnce() throws IOException {
-        String link = link();
-        try (var other = new Browser(directory.resolve("other"))) {
-            other.open(link.replaceAll("/login.*", "/"));
-            assertTrue(other.text("body").startsWith("Log in with"), "open to everybody");
-            other.open(link);
-            other.await("#nodes", "node1");
-        }
-        try (var third = new Browser(directory.resolve("third"))) {
-            third.open(link);
-            assertTrue(third.text("body").startsWith("This link was used"));
+            showCluster();
         }
     }
 }

@@ -18,6 +18,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
 import org.keelfs.port.OpenPort;
 import org.keelfs.port.WebCall;
+import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.security.tls.PeerIdentity;
@@ -125,6 +126,9 @@ public final class Dashboard {
                 case "/events" -> events(call);
                 case "/usage" -> usage(call);
                 case "/snapshots" -> new SnapshotsPage(calls, json).answer(call);
+                case "/devices" -> new VolumePages(calls, json).devices(call);
+                case "/packs" ->
+                        new VolumePages(calls, json).packs(call, PackReport.of(monitor.status()));
                 case "/action" -> action(call);
                 case "/people" -> new PeoplePage(calls).list(call);
                 case "/people-action" ->

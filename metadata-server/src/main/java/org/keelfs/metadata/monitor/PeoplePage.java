@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
@@ -14,9 +16,12 @@ import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.LoginToken;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.port.WebCall;
+import org.keelfs.report.CertificateReport;
 import org.keelfs.report.PeopleReport;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.RightsCodec;
+import org.keelfs.wire.proto.MetadataProto.CertificatesReply;
+import org.keelfs.wire.proto.MetadataProto.CertificatesRequest;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleReply;
 import org.keelfs.wire.proto.PeopleProto.ChangePeopleRequest;
 import org.keelfs.wire.proto.PeopleProto.ListPeopleReply;
@@ -75,7 +80,9 @@ final class PeoplePage {
                                 "roles",
                                 report.roles(),
                                 "hosts",
-                                report.hosts())));
+                                report.hosts(),
+                                "certificates",
+                                certificates())));
     }
 
     /**
@@ -104,6 +111,19 @@ final class PeoplePage {
         } catch (CompletionException | IllegalArgumentException e) {
             call.answer(409, "text/plain; charset=utf-8", Futures.cause(e).getMessage() + "\n");
         }
+    }
+
+    private List<CertificateReport> certificates() {
+        var all = new ArrayList<CertificateReport>();
+        CertificatesReply page;
+        do {
+            var request =
+                    CertificatesRequest.newBuilder()
+                            .setAfter(all.isEmpty() ? "" : all.getLast().name());
+            page = calls.call(RpcMethod.CERTIFICATES, request.build(), CertificatesReply.class);
+            page.getCertificatesList().forEach(each -> all.add(CertificateReport.of(each)));
+        } while (page.getCertificatesCount() > 0);
+        return all;
     }
 
     private static ChangePeopleRequest requestOf(JsonNode wish, OneTimeSecret token) {

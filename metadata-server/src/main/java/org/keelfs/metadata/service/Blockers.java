@@ -47,6 +47,11 @@ public final class Blockers {
         rpc.reply(ExplainReply.newBuilder().addAllBlockers(all.subList(0, shown)).build());
     }
 
+    /** All sessions with a lock on an inode. */
+    List<Blocker> lockHolders(InodeId inode) {
+        return locks.holders(inode).stream().map(id -> blocker(inode, id).build()).toList();
+    }
+
     private List<Blocker> lockHolders(Session asking, InodeId inode) {
         return locks.holders(inode).stream()
                 .filter(id -> !id.equals(asking.id()))

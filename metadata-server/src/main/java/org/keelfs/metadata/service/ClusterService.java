@@ -37,6 +37,7 @@ import org.keelfs.wire.proto.MetadataProto.HealReply;
 import org.keelfs.wire.proto.MetadataProto.HealRequest;
 import org.keelfs.wire.proto.MetadataProto.StatfsReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
+import org.keelfs.wire.proto.MetadataProto.VolumeDetails;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.keelfs.wire.proto.MetadataProto.VolumeRemoval;
 import org.keelfs.wire.proto.MetadataProto.VolumeReply;
@@ -161,6 +162,7 @@ public final class ClusterService {
                             volumeReply(volumes(rpc)).toBuilder()
                                     .addAllRemovals(removals(rpc))
                                     .build());
+            case DETAILS -> rpc.reply(details(rpc, request.getDetails()));
             case REQUEST_NOT_SET ->
                     rpc.reply(refusedVolume(new FsException(Errno.EINVAL, "nothing asked")));
         }
@@ -203,6 +205,21 @@ public final class ClusterService {
                                                     .build())
                             .toList();
                 });
+    }
+
+    private VolumeReply details(RpcRequest rpc, int volume) {
+        if (rpc.role() != Role.ADMIN) {
+            throw new RpcException(RpcStatus.REFUSED, "only an administrator sees these details");
+        }
+        VolumeRow row = log.read(tables -> tables.volume(volume));
+        if (row == null) {
+            return refusedVolume(new FsException(Errno.ENOENT, "there is no volume " + volume));
+        }
+        VolumeDetails.Builder details =
+                log.read(tables -> DeviceLists.of(tables, row, blockers::lockHolders));
+        return VolumeReply.newBuilder()
+                .setDetails(details.addAllPackRuns(sessions.packRuns().in(volume)))
+                .build();
     }
 
     private static VolumeReply volumeReply(List<VolumeRow> rows) {

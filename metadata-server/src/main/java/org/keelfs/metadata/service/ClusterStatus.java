@@ -272,6 +272,8 @@ public final class ClusterStatus {
                 .setDataBytes(totals.dataSectors() * SectorRun.SECTOR_BYTES)
                 .setReplicaBytes(totals.replicaSectors() * SectorRun.SECTOR_BYTES)
                 .setStoredBytes(totals.storedSectors() * SectorRun.SECTOR_BYTES)
+                .setDedupSavedBytes(totals.dedupSectors() * SectorRun.SECTOR_BYTES)
+                .setLz4SavedBytes(totals.lz4Sectors() * SectorRun.SECTOR_BYTES)
                 .build();
     }
 }

@@ -39,6 +39,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.RightsCodec;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.MountReport;
 import org.keelfs.wire.proto.MetadataProto.NewestKeys;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
@@ -344,6 +345,7 @@ public final class SessionService {
         var recorded = ends.onMissedWrites(request.getReport());
         if (request.hasReport()) {
             session.activity().onReport(request.getReport(), System.nanoTime(), serverTimeMs());
+            notePackRun(rpc, session, request.getReport());
         }
         session.onKeys(request.getReport().getKeyGeneration(), clock.nanoTime());
         boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
@@ -367,12 +369,17 @@ public final class SessionService {
         return log.read(tables -> tables.usage().hasQuotas(session.volume()));
     }
 
+    private void notePackRun(RpcRequest rpc, Session session, MountReport report) {
+        sessions.packRuns()
+                .onReport(session.id(), session.volume(), rpc.callerName(), report, serverTimeMs());
+    }
+
     private long serverTimeMs() {
         return clock.wallNs() / 1_000_000;
     }
 
     void close(RpcRequest rpc, CloseSessionRequest request) {
-        var _ = require(rpc, request.getSession());
+        notePackRun(rpc, require(rpc, request.getSession()), request.getReport());
         var _ = ends.onMissedWrites(request.getReport()); // The session's end is synced behind it.
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(

@@ -117,6 +117,7 @@ public final class MountActivity {
                 .setHost(last.getHost())
                 .setDirectory(last.getDirectory())
                 .setVersion(last.getVersion())
+                .setNetwork(last.getNetwork())
                 .addAllOperations(rates)
                 .addAllWaits(last.getWaitsList())
                 .setClockAheadMs(clock.aheadMs())

@@ -26,6 +26,7 @@ public final class Sessions {
 
     private final Map<SessionId, Session> open = new LinkedHashMap<>();
     private final Set<RpcPeer> watched = new HashSet<>();
+    private final PackRuns packRuns = new PackRuns(open::containsKey);
 
     /** Open sessions and those that are being opened, by the subject of their certificate. */
     private final FairBudget slots;
@@ -130,6 +131,11 @@ public final class Sessions {
         open.put(row.id(), session);
         slots.takeAnyway(session.subject, 1);
         return session;
+    }
+
+    /** The runs of packers, also of those whose session has ended. */
+    public PackRuns packRuns() {
+        return packRuns;
     }
 
     /** All open sessions. */

@@ -12,7 +12,7 @@ import org.keelfs.base.AtomicFile;
  */
 final class StoreFormat {
     /** Raise this number with every change of a table, a key, a row or a recorded answer. */
-    private static final String FORMAT = "9";
+    private static final String FORMAT = "10";
 
     private static final String NAME = "format";
 

@@ -53,7 +53,7 @@ final class PackTableCheckTest {
 
     @Test
     void theSumsAreRepaired() {
-        packs.correctTotals(new PackTotals(1, -2, 3, 4));
+        packs.correctTotals(new PackTotals(1, -2, 3, 4, 5, -6));
         assertRepaired("counter ");
     }
 
