@@ -29,8 +29,7 @@ import org.keelfs.base.Printable;
  * default. Components are String, int, long, boolean or Path.
  *
  * <p>A component whose name ends in a unit is a time or a size. Its key has no unit, and its value
- * has one: {@code leaseTermMs} is {@code lease-term: 30s}. A script that computes the value may put
- * the unit into the key instead: {@code lease-term-ms: 30000}.
+ * has one: {@code leaseTermMs} is {@code lease-term: 30s}.
  */
 public final class ConfigFile {
     /** Keeps numbers as they are written: the racks 1.1 and 1.10 are two. */
@@ -43,7 +42,7 @@ public final class ConfigFile {
     private static final String COMMAND_LINE = "command line";
 
     /** A value with the name under which it was given, and the origin for messages. */
-    private record Given(String origin, String name, String text, boolean isBareNumber) {
+    private record Given(String origin, String name, String text) {
         ConfigException refused(String problem) {
             return new ConfigException(Printable.of(origin + ": setting '" + name + "'" + problem));
         }
@@ -55,17 +54,8 @@ public final class ConfigFile {
     private record Source(String origin, Map<String, String> values, UnaryOperator<String> naming) {
         @Nullable Given find(SettingKey setting) {
             String name = naming.apply(setting.key());
-            String bareName = naming.apply(setting.bareKey());
             String text = values.get(name);
-            String bare = values.get(bareName);
-            if (text == null) {
-                return bare == null ? null : new Given(origin, bareName, bare, true);
-            }
-            var given = new Given(origin, name, text, false);
-            if (bare != null && setting.unit() != null) {
-                throw given.refused(" is also given as '" + bareName + "': remove one of them");
-            }
-            return given;
+            return text == null ? null : new Given(origin, name, text);
         }
     }
 
@@ -125,19 +115,19 @@ public final class ConfigFile {
             RecordComponent component = components[i];
             types[i] = component.getType();
             var key = SettingKey.of(component);
-            unknown.removeIf(key::matches);
+            unknown.remove(key.key());
             Given given = null;
             for (Source source : weakestFirst) {
                 Given found = source.find(key);
                 given = found == null ? given : found;
             }
             if (given == null || given.text.isEmpty()) {
-                given = new Given(origin, key.key(), setting(component).value(), false);
+                given = new Given(origin, key.key(), setting(component).value());
             }
             if (given.text.equals(Setting.REQUIRED)) {
                 throw given.refused(" is missing");
             }
-            values[i] = convert(component, given, given.isBareNumber ? null : key.unit());
+            values[i] = convert(component, given, key.unit());
         }
         if (!unknown.isEmpty()) {
             throw new ConfigException(origin + ": unknown setting '" + unknown.getFirst() + "'");
@@ -306,7 +296,8 @@ public final class ConfigFile {
 
     /** Whether the record has a setting with this key. */
     public static boolean hasSetting(Class<? extends Record> type, String key) {
-        return Stream.of(type.getRecordComponents()).anyMatch(c -> SettingKey.of(c).matches(key));
+        return Stream.of(type.getRecordComponents())
+                .anyMatch(c -> SettingKey.of(c).key().equals(key));
     }
 
     /** The variable of the environment that sets this key. */

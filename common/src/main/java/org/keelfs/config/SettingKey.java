@@ -55,14 +55,4 @@ record SettingKey(String key, @Nullable Suffix unit) {
         }
         return new SettingKey(name, null);
     }
-
-    /** The key whose value is a bare number, such as {@code heal-after-ms}; else the same key. */
-    String bareKey() {
-        return unit == null ? key : key + unit.text;
-    }
-
-    /** Whether this is one of the two keys. */
-    boolean matches(String given) {
-        return given.equals(key) || given.equals(bareKey());
-    }
 }

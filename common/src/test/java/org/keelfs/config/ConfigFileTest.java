@@ -62,8 +62,8 @@ class ConfigFileTest {
 
     @Test
     void theEnvironmentWinsOverTheFile() throws IOException {
-        var env = Map.of("KEELFS_LEASE_TERM_MS", "5", "KEELFS_PORT", "9");
-        var config = ConfigFile.load(file("port: 7\nlease-term-ms: 6\n"), Sample.class, env);
+        var env = Map.of("KEELFS_LEASE_TERM", "5ms", "KEELFS_PORT", "9");
+        var config = ConfigFile.load(file("port: 7\nlease-term: 6ms\n"), Sample.class, env);
         assertEquals(5, config.leaseTermMs());
         assertEquals(9, config.port());
     }
@@ -80,16 +80,9 @@ class ConfigFileTest {
     }
 
     @Test
-    void theStrongerSourceWinsInEitherForm() throws IOException {
-        Path file = file("heal-after-ms: 7\ncache: 1G\nbuffer: 1K\nscrub-days: 3");
-        var env =
-                Map.of(
-                        "KEELFS_HEAL_AFTER",
-                        "8s",
-                        "KEELFS_CACHE_MIB",
-                        "5",
-                        "KEELFS_BUFFER_BYTES",
-                        "9");
+    void theStrongerSourceWins() throws IOException {
+        Path file = file("heal-after: 7ms\ncache: 1G\nbuffer: 1K\nscrub: 3d");
+        var env = Map.of("KEELFS_HEAL_AFTER", "8s", "KEELFS_CACHE", "5M", "KEELFS_BUFFER", "9B");
         assertEquals(
                 new Measured(8_000, 5, 2L << 40, 3),
                 ConfigFile.load(file, Measured.class, env, Map.of("buffer", "2t")));
@@ -105,13 +98,10 @@ class ConfigFileTest {
         heal-after: 2M | 'heal-after': '2M' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
         cache: 1.5G | 'cache': '1.5G' is not a size with a unit, such as 512B, 64K, 200M, 1G or 2T
         heal-after: 2d | 'heal-after' must be 1ms to 1d, not 2d
-        heal-after-ms: 0 | 'heal-after-ms' must be 1 to 86400000, not 0
-        heal-after-ms: 2h | 'heal-after-ms': bad value '2h'
         buffer: 16777216T | 'buffer': '16777216T' is too large
         buffer: 99999999999999999999B | 'buffer': '99999999999999999999B' is too large
         cache: 1500K | 'cache': '1500K' is not a multiple of 1M
         scrub: 12h | 'scrub': '12h' is not a multiple of 1d
-        {cache: 1M, cache-mib: 1} | 'cache' is also given as 'cache-mib': remove one of them
         """)
     void aBadTimeOrSizeIsExplained(String text, String message) throws IOException {
         Path file = file(text);
@@ -124,13 +114,13 @@ class ConfigFileTest {
 
     @Test
     void aBadVariableIsNamed() {
-        var env = Map.of("KEELFS_CACHE", "1M", "KEELFS_CACHE_MIB", "1");
+        var env = Map.of("KEELFS_CACHE", "1500K");
         var e =
                 assertThrows(
                         ConfigException.class,
                         () -> ConfigFile.conclude(Measured.class, Map.of(), env, "test"));
         assertEquals(
-                "environment: setting 'KEELFS_CACHE' is also given as 'KEELFS_CACHE_MIB': remove one of them",
+                "environment: setting 'KEELFS_CACHE': '1500K' is not a multiple of 1M",
                 e.getMessage());
     }
 
@@ -144,7 +134,8 @@ class ConfigFileTest {
                     "port:",
                     "port: 0",
                     "port: 99999",
-                    "port: 7\nlease-term-ms: -1",
+                    "port: 7\nlease-term-ms: 6",
+                    "port: 7\nlease-term: -1ms",
                     "port: [1]",
                     "- a",
                     "a: : b"

@@ -339,7 +339,7 @@ class AuditedServerTest {
 
     @Test
     void failedCommandsAreOnlyCountedOnAFullDisk() throws IOException {
-        server.changed.put("store-reserve-mib", Integer.toString(1 << 30));
+        server.changed.put("store-reserve", (1 << 30) + "M");
         server.restart();
         var mount = server.mount("host");
         mount.submit(

@@ -202,7 +202,7 @@ final class ChangedClientTest {
 
     @Test
     void itReclaimsOnlyWhatItCouldGetAnew() throws Exception {
-        server.changed.put("lease-margin-ms", "60000");
+        server.changed.put("lease-margin", "60s");
         server.restart();
         attacker.reconnect();
         assertFalse(attacker.reclaim(secret));
@@ -306,7 +306,7 @@ final class ChangedClientTest {
     @Test
     void itTakesNoLeaseFromRootAtARestart() throws Exception {
         owner.acquire(secret, LeaseMode.WRITE);
-        server.changed.put("lease-margin-ms", "60000");
+        server.changed.put("lease-margin", "60s");
         server.restart();
         attacker.reconnect();
         var request =

@@ -36,7 +36,7 @@ final class DurableAnswersTest {
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
         server = new TestServer(directory);
-        server.changed.put("lease-term-ms", "60000");
+        server.changed.put("lease-term", "60s");
         log = server.restartWithHeldLog();
         a = server.mount("a");
         b = server.mount("b");

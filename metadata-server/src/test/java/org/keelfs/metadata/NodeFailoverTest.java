@@ -76,7 +76,7 @@ final class NodeFailoverTest {
     @Test
     void aReportedMissedWriteIsNotForgotten() throws IOException {
         pauseHealing();
-        server.changed.put("lease-term-ms", "60000");
+        server.changed.put("lease-term", "60s");
         server.restart();
         registerAll();
         var mount = server.mount("a");

@@ -55,7 +55,7 @@ final class OtherVolumeTest {
 
     @Test
     void itReclaimsNoLease() throws Exception {
-        server.changed.put("lease-margin-ms", "60000");
+        server.changed.put("lease-margin", "60s");
         server.restart();
         stranger.reconnect();
         owner.reconnect();

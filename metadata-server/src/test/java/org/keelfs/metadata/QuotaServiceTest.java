@@ -55,7 +55,7 @@ final class QuotaServiceTest {
     @BeforeEach
     void start() throws IOException {
         server = new TestServer(directory);
-        server.changed.put("lease-term-ms", "120000");
+        server.changed.put("lease-term", "120s");
         server.restart();
         server.registerNodes(3);
         admin = server.connect("admin", Role.ADMIN);

@@ -36,7 +36,7 @@ final class ReclaimTest {
     void start(@TempDir Path directory) throws Exception {
         server = new TestServer(directory);
         server.kind = kind;
-        server.changed.put("lease-term-ms", Long.toString(TERM_MS));
+        server.changed.put("lease-term", TERM_MS + "ms");
         server.restart();
         a = server.mount("a");
         b = server.mount("b");
@@ -48,7 +48,7 @@ final class ReclaimTest {
         long file = a.create(a.root, "f").getInode().getInode();
         long renewedNs = System.nanoTime();
         var _ = a.renew(true);
-        server.changed.put("lease-term-ms", "600");
+        server.changed.put("lease-term", "600ms");
         server.restart();
         b.reconnect();
         var _ = b.renew(true);

@@ -53,7 +53,7 @@ class ServerDiskTest {
     /** Starts the server with a reserve of so many times the free space. */
     private void reserve(TestServer server, int times) throws IOException {
         long freeMib = Files.getFileStore(directory).getUsableSpace() >> 20;
-        server.changed.put("store-reserve-mib", Long.toString(times * freeMib));
+        server.changed.put("store-reserve", times * freeMib + "M");
         server.restart();
     }
 

@@ -90,7 +90,7 @@ final class SnapshotServiceTest {
 
     /** No session that others wait for ends because the test is slow. */
     private void useLongTerms() throws IOException {
-        server.changed.put("lease-term-ms", "60000");
+        server.changed.put("lease-term", "60s");
         restart();
     }
 

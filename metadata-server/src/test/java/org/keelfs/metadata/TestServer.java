@@ -58,11 +58,11 @@ final class TestServer implements AutoCloseable {
     /** Terms of a second; a session that is gone stays for what it still holds. */
     private static final Map<String, String> SETTINGS =
             Map.of(
-                    "lease-term-ms", "1000",
-                    "lease-margin-ms", "200",
-                    "renew-ms", "300",
-                    "abandon-ms", "600000",
-                    "heartbeat-ms", "10000");
+                    "lease-term", "1s",
+                    "lease-margin", "200ms",
+                    "renew", "300ms",
+                    "abandon", "600s",
+                    "heartbeat", "10s");
 
     static final long TIMEOUT_MS = 10_000;
 

@@ -85,7 +85,7 @@ final class VolumeServiceTest {
     @BeforeEach
     void start() throws IOException {
         server = new TestServer(directory);
-        server.changed.put("lease-term-ms", "60000");
+        server.changed.put("lease-term", "60s");
         admin = server.connect("admin", Role.ADMIN);
     }
 

@@ -280,7 +280,7 @@ class RunningNodeTest {
         cluster.stopNode();
         // A full node does not wait so long: room begins with what it is told to drop.
         cluster.heartbeatMs = 60_000;
-        cluster.startNode(Map.of("reserve-mib", "16777216"));
+        cluster.startNode(Map.of("reserve", "16777216M"));
         assertEquals(
                 List.of(
                         new RegisterReply.Refused(Reason.NO_SPACE),

@@ -30,7 +30,7 @@ record VolumeTree(FileSystem files, Call call, InodeId top) {
      * little is left for the end.
      */
     static final Map<String, String> SETTINGS =
-            Map.of("noatime", "true", "inodes-max", "40000", "dirty-age-ms", "300");
+            Map.of("noatime", "true", "inodes-max", "40000", "dirty-age", "300ms");
 
     /**
      * @param position of the next name

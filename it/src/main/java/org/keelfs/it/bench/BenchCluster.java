@@ -70,8 +70,8 @@ final class BenchCluster implements AutoCloseable {
                 start(
                         Cluster.builder()
                                 .nodes(NODES)
-                                .setting("heartbeat-ms", "500")
-                                .setting("heal-after-ms", "4000"),
+                                .setting("heartbeat", "500ms")
+                                .setting("heal-after", "4s"),
                         work);
         this.admin =
                 new AdminConnection(ConfigFile.load(cluster.config("admin"), AdminConfig.class));

@@ -57,8 +57,8 @@ public final class HealingBench {
                 BenchCluster.start(
                         Cluster.builder()
                                 .nodes(NODES)
-                                .setting("heartbeat-ms", "500")
-                                .setting("heal-after-ms", "4000"),
+                                .setting("heartbeat", "500ms")
+                                .setting("heal-after", "4s"),
                         work)) {
             try (var admin =
                     new AdminConnection(

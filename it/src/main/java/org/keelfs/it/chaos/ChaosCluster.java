@@ -66,8 +66,8 @@ final class ChaosCluster {
                 .racks(RACKS)
                 .mounts(MOUNTS)
                 .optimized()
-                .setting("heartbeat-ms", "300")
-                .setting("heal-after-ms", "3000");
+                .setting("heartbeat", "300ms")
+                .setting("heal-after", "3s");
     }
 
     /** The nodes of a rack, counted from 0. {@code up} deals the nodes to the racks in turn. */

@@ -14,7 +14,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.metadata.MetadataConfig;
+import org.keelfs.node.StorageNodeConfig;
 
 /**
  * A cluster of real processes with real mounts. {@code scripts/up} makes it in a directory of its
@@ -184,11 +187,17 @@ public final class Cluster implements AutoCloseable {
 
         /** Term of leases, milliseconds. */
         public Builder termMs(long ms) {
-            return setting("lease-term-ms", Long.toString(ms));
+            return setting("lease-term", ms + "ms");
         }
 
         /** A setting for all parts that have it, by its name in configuration files. */
         public Builder setting(String key, String value) {
+            // The processes would ignore an unknown variable, and the test would run with a
+            // default.
+            if (Stream.of(MetadataConfig.class, StorageNodeConfig.class, MountConfig.class)
+                    .noneMatch(type -> ConfigFile.hasSetting(type, key))) {
+                throw new IllegalArgumentException("no process has the setting " + key);
+            }
             settings.put(ConfigFile.environmentName(key), value);
             return this;
         }

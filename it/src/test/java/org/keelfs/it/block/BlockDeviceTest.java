@@ -67,8 +67,8 @@ final class BlockDeviceTest {
     void start() {
         cluster =
                 Cluster.builder()
-                        .setting("heartbeat-ms", "500")
-                        .setting("capability-ms", "4000")
+                        .setting("heartbeat", "500ms")
+                        .setting("capability", "4s")
                         .start(directory.resolve("run"));
         a = new BlockHost(cluster, "host-a");
         b = new BlockHost(cluster, "host-b");

@@ -205,7 +205,7 @@ final class SharedHistoryTest {
         Cluster cluster =
                 Cluster.builder()
                         .nodes(NODES)
-                        .setting("heartbeat-ms", "500")
+                        .setting("heartbeat", "500ms")
                         .setting("metadata-host", network.address(METADATA_ADDRESS))
                         .prepare(directory.resolve("run"));
         try {

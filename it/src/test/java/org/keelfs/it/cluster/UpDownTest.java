@@ -44,9 +44,9 @@ final class UpDownTest {
                 Cluster.builder()
                         .mounts(2)
                         .termMs(3_000)
-                        .setting("lease-margin-ms", "500")
-                        .setting("renew-ms", "500")
-                        .setting("heartbeat-ms", "500")
+                        .setting("lease-margin", "500ms")
+                        .setting("renew", "500ms")
+                        .setting("heartbeat", "500ms")
                         .prepare(directory.resolve("with a space"));
     }
 

@@ -42,7 +42,7 @@ final class BadDiskTest {
         cluster =
                 Cluster.builder()
                         .nodes(4)
-                        .setting("heartbeat-ms", "300")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("run"));
     }
 

@@ -102,7 +102,7 @@ final class BootTest {
                 printf '#!/bin/sh\\nexec %s "$@" --config %s\\n' "$ROOT/scripts/keelfs" $PWD/run/conf/client.yaml >upper/usr/bin/keelfs
                 chmod +x upper/usr/*/*
                 mount -t overlay -o lowerdir=$PWD/upper/usr:/usr none /usr
-                echo "main $PWD/mnt keelfs _netdev,operation_timeout_ms=3000 0 0" >fstab
+                echo "main $PWD/mnt keelfs _netdev,operation_timeout=3s 0 0" >fstab
                 mount --bind fstab /etc/fstab
                 if mount -a 2>said; then exit 1; fi
                 grep 'trying again in the background' said

@@ -51,8 +51,8 @@ final class CopiedFileTest {
         cluster =
                 Cluster.builder()
                         .mounts(2)
-                        .setting("heartbeat-ms", "500")
-                        .setting("clean-cache-bytes", "4194304")
+                        .setting("heartbeat", "500ms")
+                        .setting("clean-cache", "4M")
                         .start(directory.resolve("run"));
         String _ = shell("mkdir -p $L");
     }

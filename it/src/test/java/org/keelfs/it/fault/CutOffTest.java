@@ -119,17 +119,17 @@ final class CutOffTest {
                 Cluster.builder()
                         .nodes(NODES)
                         .termMs(TERM_MS)
-                        .setting("lease-margin-ms", Integer.toString(MARGIN_MS))
-                        .setting("renew-ms", "500")
-                        .setting("recall-stall-ms", Integer.toString(STALL_MS))
-                        .setting("heartbeat-ms", "500")
-                        .setting("dirty-age-ms", "20000")
+                        .setting("lease-margin", MARGIN_MS + "ms")
+                        .setting("renew", "500ms")
+                        .setting("recall-stall", STALL_MS + "ms")
+                        .setting("heartbeat", "500ms")
+                        .setting("dirty-age", "20s")
                         .setting("metadata-host", network.address(METADATA_ADDRESS))
                         .prepare(directory.resolve("run"));
         writeConfigurations();
         cluster.up();
         // A relay would send SLOW_MB only once, in less than STALL_MS.
-        String options = "relay=off,operation_timeout_ms=" + OPERATION_TIMEOUT_MS;
+        String options = "relay=off,operation_timeout=" + OPERATION_TIMEOUT_MS + "ms";
         Path far = cluster.startFar("mount2", network, options);
         variables = "A=%s\nB=%s\nLOCAL=%s\n".formatted(cluster.mount(), far, local) + FUNCTIONS;
     }

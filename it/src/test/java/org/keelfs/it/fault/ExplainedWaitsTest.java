@@ -50,7 +50,7 @@ final class ExplainedWaitsTest {
                         .mounts(2)
                         // A paused mount must keep its lease while the test looks.
                         .termMs(30_000)
-                        .setting("renew-ms", "500")
+                        .setting("renew", "500ms")
                         .start(directory.resolve("run"));
     }
 
@@ -218,7 +218,7 @@ final class ExplainedWaitsTest {
     @Tag(Tags.FAULTS)
     void fullDisks() {
         List<String> nodes = List.of("node1", "node2", "node3");
-        cluster.environment().put("KEELFS_RESERVE_MIB", "900000");
+        cluster.environment().put("KEELFS_RESERVE", "900000M");
         try {
             nodes.forEach(cluster::stop);
             cluster.up();
@@ -228,7 +228,7 @@ final class ExplainedWaitsTest {
             assertEquals(List.of(), waits());
             cluster.shell("rm full", SHELL).orThrow();
         } finally {
-            cluster.environment().remove("KEELFS_RESERVE_MIB");
+            cluster.environment().remove("KEELFS_RESERVE");
             nodes.forEach(cluster::stop);
             cluster.up();
         }

@@ -70,7 +70,7 @@ final class FsckTest {
                 Cluster.builder()
                         .nodes(5)
                         .mounts(2)
-                        .setting("heartbeat-ms", "300")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("run"))) {
             isCleanWhileProgramsRun(cluster);
             nodesCatchUp(cluster);
@@ -86,7 +86,7 @@ final class FsckTest {
                 Cluster.builder()
                         .nodes(1)
                         .replicas(1)
-                        .setting("heartbeat-ms", "300")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("run"))) {
             repairsRows(cluster);
         }

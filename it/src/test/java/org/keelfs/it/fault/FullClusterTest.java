@@ -41,13 +41,13 @@ final class FullClusterTest {
                         .nodes(1)
                         .replicas(1)
                         .mounts(2)
-                        .setting("operation-timeout-ms", "20000")
+                        .setting("operation-timeout", "20s")
                         .prepare(directory.resolve("run"));
     }
 
     @BeforeEach
     void makeRoom() {
-        if (cluster.environment().remove("KEELFS_RESERVE_MIB") != null) {
+        if (cluster.environment().remove("KEELFS_RESERVE") != null) {
             cluster.stop("node1");
         }
         cluster.up();
@@ -56,7 +56,7 @@ final class FullClusterTest {
 
     /** Starts the stopped node with a reserve that is larger than its disk. */
     private void startFull() {
-        cluster.environment().put("KEELFS_RESERVE_MIB", "900000");
+        cluster.environment().put("KEELFS_RESERVE", "900000M");
         cluster.up();
         String free = "stat -f -c %a $A $B";
         Cluster.await(SHELL, "no room", () -> shell(free).orThrow().equals("0\n0\n"));

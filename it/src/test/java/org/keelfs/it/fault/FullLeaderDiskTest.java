@@ -41,7 +41,7 @@ final class FullLeaderDiskTest {
                         .nodes(1)
                         .replicas(1)
                         .mounts(2)
-                        .setting("store-reserve-mib", "128")
+                        .setting("store-reserve", "128M")
                         .prepare(directory.resolve("run"));
         // Without a configuration, up takes the directories for those of another program.
         String disks =

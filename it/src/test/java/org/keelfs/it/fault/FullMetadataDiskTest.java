@@ -32,8 +32,8 @@ final class FullMetadataDiskTest {
                 Cluster.builder()
                         .nodes(1)
                         .replicas(1)
-                        .setting("store-reserve-mib", "128")
-                        .setting("renew-ms", "500")
+                        .setting("store-reserve", "128M")
+                        .setting("renew", "500ms")
                         .start(directory.resolve("run"))) {
             cluster.shell("echo text > old; touch gone; sync old", SHELL).orThrow();
             cluster.stop("metadata1");

@@ -34,7 +34,7 @@ final class HealedCopyTest {
                 Cluster.builder()
                         .nodes(5)
                         .mounts(2)
-                        .setting("heartbeat-ms", "300")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("run"))) {
             loseTheOldNodes(cluster);
         }
@@ -47,9 +47,9 @@ final class HealedCopyTest {
                 Cluster.builder()
                         .mounts(2)
                         .termMs(4_000)
-                        .setting("lease-margin-ms", "1000")
-                        .setting("renew-ms", "500")
-                        .setting("heartbeat-ms", "300")
+                        .setting("lease-margin", "1s")
+                        .setting("renew", "500ms")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("fenced"))) {
             cluster.shell(
                             "head -c 20000000 /dev/urandom > file; sync .; cp file copy; ln copy second; sync .",

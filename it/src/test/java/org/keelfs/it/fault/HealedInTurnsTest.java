@@ -36,7 +36,7 @@ final class HealedInTurnsTest {
                 Cluster.builder()
                         .nodes(4)
                         .mounts(2)
-                        .setting("heartbeat-ms", "300")
+                        .setting("heartbeat", "300ms")
                         .start(directory.resolve("run"))) {
             cluster.shell("head -c 12288000 /dev/urandom > shared; sync shared", SHELL).orThrow();
             Background here = cluster.inBackground(TURNS, SHELL);

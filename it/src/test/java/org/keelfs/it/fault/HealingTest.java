@@ -35,8 +35,8 @@ final class HealingTest {
                 Cluster.builder()
                         .nodes(5)
                         .mounts(2)
-                        .setting("heartbeat-ms", "300")
-                        .setting("heal-after-ms", "2000")
+                        .setting("heartbeat", "300ms")
+                        .setting("heal-after", "2s")
                         .start(directory.resolve("run"));
     }
 

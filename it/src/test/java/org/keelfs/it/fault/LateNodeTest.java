@@ -36,9 +36,9 @@ final class LateNodeTest {
                 Cluster.builder()
                         .nodes(NODES.size())
                         .mounts(2)
-                        .setting("heartbeat-ms", "300")
-                        .setting("heal-after-ms", "2000")
-                        .setting("scrub-days", "0")
+                        .setting("heartbeat", "300ms")
+                        .setting("heal-after", "2s")
+                        .setting("scrub", "0d")
                         .start(directory.resolve("run"))) {
             cluster.shell(
                             "head -c %d /dev/urandom > big; sha256sum big > sum; sync big sum"

@@ -45,10 +45,10 @@ final class MountFaultTest {
                 Cluster.builder()
                         .mounts(2)
                         .termMs(TERM_MS)
-                        .setting("lease-margin-ms", "1000")
-                        .setting("renew-ms", "500")
-                        .setting("heartbeat-ms", "500")
-                        .setting("dirty-age-ms", "20000")
+                        .setting("lease-margin", "1s")
+                        .setting("renew", "500ms")
+                        .setting("heartbeat", "500ms")
+                        .setting("dirty-age", "20s")
                         .start(directory.resolve("run"));
         // Scripts start in the first mount, so it is the second that is stopped.
         variables =

@@ -38,7 +38,7 @@ final class NarrowLineTest {
                                 .nodes(3)
                                 .reachableFrom(network)
                                 .start(directory.resolve("run"))) {
-            Path far = cluster.startFar("mount2", network, "operation_timeout_ms=8000");
+            Path far = cluster.startFar("mount2", network, "operation_timeout=8s");
             String files =
                     "head -c %d /dev/urandom | tee a >../source; sync a".formatted(FILE_BYTES);
             cluster.shell(files, SHELL).orThrow();

@@ -48,9 +48,9 @@ final class NodeFaultTest {
     void prepare() {
         cluster =
                 Cluster.builder()
-                        .setting("operation-timeout-ms", OPERATION_TIMEOUT_S + "000")
-                        .setting("heartbeat-ms", "500")
-                        .setting("clean-cache-bytes", "4194304")
+                        .setting("operation-timeout", OPERATION_TIMEOUT_S + "s")
+                        .setting("heartbeat", "500ms")
+                        .setting("clean-cache", "4M")
                         .prepare(directory.resolve("run"));
     }
 

@@ -87,7 +87,7 @@ final class QuicMountTest {
                                     + " | cmp - ../b",
                             SHELL)
                     .orThrow();
-            cluster.environment().put("KEELFS_OPERATION_TIMEOUT_MS", "8000");
+            cluster.environment().put("KEELFS_OPERATION_TIMEOUT", "8s");
             for (String node : List.of("node1", "node2", "node3")) {
                 network.blockUdp(portOf(cluster, node));
             }

@@ -33,9 +33,7 @@ final class RestoreTest {
     Path directory;
 
     private static Cluster.Builder builder() {
-        return Cluster.builder()
-                .setting("heartbeat-ms", "500")
-                .setting("operation-timeout-ms", "15000");
+        return Cluster.builder().setting("heartbeat", "500ms").setting("operation-timeout", "15s");
     }
 
     /** Writes and syncs files. Their checksums are kept outside of the cluster. */

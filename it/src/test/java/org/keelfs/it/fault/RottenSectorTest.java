@@ -33,8 +33,8 @@ final class RottenSectorTest {
         return Cluster.builder()
                 .nodes(nodes)
                 .replicas(replicas)
-                .setting("heartbeat-ms", "300")
-                .setting("operation-timeout-ms", "4000")
+                .setting("heartbeat", "300ms")
+                .setting("operation-timeout", "4s")
                 .start(directory.resolve("run"));
     }
 

@@ -77,8 +77,8 @@ final class SharedFileTest {
                 Cluster.builder()
                         .mounts(MOUNTS)
                         .termMs(8000)
-                        .setting("lease-margin-ms", "1000")
-                        .setting("renew-ms", "1000")
+                        .setting("lease-margin", "1s")
+                        .setting("renew", "1s")
                         .start(directory.resolve("run"))) {
             Path file = cluster.mount(1).resolve("shared");
             Files.write(file, new byte[(int) LOG_AT]);

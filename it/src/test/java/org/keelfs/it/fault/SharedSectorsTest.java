@@ -41,7 +41,7 @@ final class SharedSectorsTest {
                         .nodes(NODES.size())
                         .racks(1)
                         .mounts(2)
-                        .setting("heartbeat-ms", "500")
+                        .setting("heartbeat", "500ms")
                         .start(directory.resolve("run"))) {
             shell(
                     cluster,

@@ -48,11 +48,11 @@ final class FaultyHistoryTest {
                         .mounts(MOUNTS)
                         .setting("sync-namespace", SeveralMountsTest.SYNC_NAMESPACE)
                         .termMs(TERM_MS)
-                        .setting("lease-margin-ms", Integer.toString(MARGIN_MS))
-                        .setting("renew-ms", "500")
-                        .setting("recall-stall-ms", "6000")
-                        .setting("heartbeat-ms", "500")
-                        .setting("operation-timeout-ms", "30000")
+                        .setting("lease-margin", MARGIN_MS + "ms")
+                        .setting("renew", "500ms")
+                        .setting("recall-stall", "6s")
+                        .setting("heartbeat", "500ms")
+                        .setting("operation-timeout", "30s")
                         .start(directory.resolve("run"));
     }
 

@@ -64,8 +64,8 @@ final class FileLocksTest {
                 Cluster.builder()
                         .mounts(2)
                         .termMs(TERM_MS)
-                        .setting("lease-margin-ms", "500")
-                        .setting("renew-ms", "1000")
+                        .setting("lease-margin", "500ms")
+                        .setting("renew", "1s")
                         .start(directory.resolve("run"));
     }
 

@@ -71,7 +71,7 @@ final class PackFaultsTest {
         cluster =
                 Cluster.builder()
                         .nodes(FRAGMENTS)
-                        .setting("heartbeat-ms", "500")
+                        .setting("heartbeat", "500ms")
                         .start(directory.resolve("run"));
         cluster.environment().put("TWINS", directory.toString());
         host = new PackHost(cluster, "packer");

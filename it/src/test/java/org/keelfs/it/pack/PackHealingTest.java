@@ -51,8 +51,8 @@ final class PackHealingTest {
         cluster =
                 Cluster.builder()
                         .nodes(5)
-                        .setting("heartbeat-ms", "500")
-                        .setting("heal-after-ms", "4000")
+                        .setting("heartbeat", "500ms")
+                        .setting("heal-after", "4s")
                         .start(directory.resolve("run"));
         cluster.pause(RESTORED);
         try {

@@ -88,7 +88,7 @@ final class PackRestoreTest {
     @Test
     void eachUnchangedFileIsReadAfterTheRestore() {
         try (Cluster cluster =
-                Cluster.builder().setting("heartbeat-ms", "500").start(directory.resolve("run"))) {
+                Cluster.builder().setting("heartbeat", "500ms").start(directory.resolve("run"))) {
             cluster.environment().put("SUMS", directory.resolve("sums").toString());
             cluster.admin("heal", "pause").orThrow(); // Only fsck rebuilds.
             sh(cluster, FILES);
@@ -148,7 +148,7 @@ final class PackRestoreTest {
     @Test
     void nodesThatComeLateStillCompleteAPack() {
         try (Cluster cluster =
-                Cluster.builder().setting("heartbeat-ms", "500").start(directory.resolve("run"))) {
+                Cluster.builder().setting("heartbeat", "500ms").start(directory.resolve("run"))) {
             sh(cluster, "echo cold > file; sync file");
             cluster.pause(SERVER);
             bash(cluster, "cp -a '%s' copy");

@@ -42,7 +42,7 @@ final class PackedFileTest {
         cluster =
                 Cluster.builder()
                         .nodes(6)
-                        .setting("capability-ms", "4000")
+                        .setting("capability", "4s")
                         .start(directory.resolve("run"));
         cluster.environment().put("TWINS", directory.toString());
         host = new PackHost(cluster, "packer");

@@ -26,9 +26,7 @@ final class LostAndFoundTest {
     @Test
     void eachUserFindsTheBytesInADirectoryOfTheirOwn() {
         try (var mounts = new LimitedMounts(directory, home)) {
-            mounts.cluster()
-                    .environment()
-                    .put(ConfigFile.environmentName("dirty-age-ms"), "600000");
+            mounts.cluster().environment().put(ConfigFile.environmentName("dirty-age"), "600s");
             mounts.start();
             String found =
                     mounts.run(

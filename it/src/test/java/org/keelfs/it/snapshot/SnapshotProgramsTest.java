@@ -151,7 +151,7 @@ final class SnapshotProgramsTest {
         cluster =
                 Cluster.builder()
                         .mounts(2)
-                        .setting("heartbeat-ms", "500")
+                        .setting("heartbeat", "500ms")
                         .start(directory.resolve("run"));
         cluster.environment()
                 .putAll(
