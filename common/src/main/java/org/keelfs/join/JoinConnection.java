@@ -123,6 +123,7 @@ public final class JoinConnection implements AutoCloseable {
         }
         if (!socket.getUseClientMode()) {
             long _ = FieldLimits.check(bytes, parser);
+            return FieldLimits.decode(bytes, parser);
         }
         return parser.parseFrom(bytes);
     }

@@ -32,11 +32,13 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  * the server's HELLO tells the client that it was accepted.
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
-    /**
-     * Version of the protocol. Peers of another version are refused. Raise it with every change of
-     * a message.
-     */
+    /** Version of the protocol. A release that changes a message or a call raises this number. */
     static final int VERSION = 12;
+
+    /**
+     * The oldest version that this build works with: that of the release before, if there is one.
+     */
+    static final int OLDEST_VERSION = 12;
 
     static final String LATE = "no handshake in time";
 
@@ -147,7 +149,11 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         } catch (SSLPeerUnverifiedException | CertificateException e) {
             reason = "no usable certificate: " + e.getMessage();
         }
-        var hello = RpcHeader.newBuilder().setKind(RpcHeader.Kind.HELLO).setVersion(VERSION);
+        var hello =
+                RpcHeader.newBuilder()
+                        .setKind(RpcHeader.Kind.HELLO)
+                        .setVersion(VERSION)
+                        .setOldestVersion(OLDEST_VERSION);
         if (reason == null) {
             EncodedFrame.of(ctx.alloc(), hello.build()).writeTo(ctx.channel());
             ctx.flush();
@@ -185,10 +191,16 @@ final class Handshake extends ChannelInboundHandlerAdapter {
         }
         if (hello.getStatus() != RpcStatus.OK.ordinal()) {
             fail(RpcStatus.REFUSED, "the peer refuses: " + FrameCodec.errorOf(hello));
-        } else if (hello.getVersion() != VERSION) {
+        } else if (hello.getVersion() < OLDEST_VERSION) {
             fail(
                     RpcStatus.REFUSED,
-                    "it speaks version " + hello.getVersion() + ", this side " + VERSION);
+                    "its protocol version %d is too old for this side, which needs %d: upgrade the peer"
+                            .formatted(hello.getVersion(), OLDEST_VERSION));
+        } else if (hello.getOldestVersion() > VERSION) {
+            fail(
+                    RpcStatus.REFUSED,
+                    "it needs protocol version %d, and this side has %d: upgrade this host"
+                            .formatted(hello.getOldestVersion(), VERSION));
         } else {
             Link link = linkOf.apply(ctx.channel(), identity);
             finish();

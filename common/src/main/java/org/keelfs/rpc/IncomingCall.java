@@ -73,6 +73,7 @@ final class IncomingCall implements RpcRequest {
         try {
             if (link.isChecked()) {
                 reserve(CALL_BYTES + FieldLimits.check(body, parser));
+                return FieldLimits.decode(body, parser);
             }
             return parser.parseFrom(body);
         } catch (IOException e) {

@@ -378,10 +378,11 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
             throw new GarbledFrameException("two requests with id " + id);
         }
         if (method == null || !authority.allows(role(), method)) {
-            var name = method == null ? "number " + frame.header().getMethod() : method.name();
+            var name = method == null ? "call " + frame.header().getMethod() : method.name();
             statistics.onRefused();
-            warn(name, "refused " + name + " of " + this + ": not for role " + role());
-            refuse(id, RpcStatus.REFUSED, name + " is not for role " + role());
+            String why = method == null ? "unknown to this release" : "not for role " + role();
+            warn(name, "refused " + name + " of " + this + ": " + why);
+            refuse(id, RpcStatus.REFUSED, name + " is " + why);
             return;
         }
         int length = bytes.readableBytes();

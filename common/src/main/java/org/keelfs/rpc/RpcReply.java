@@ -26,6 +26,7 @@ public record RpcReply(ByteBuffer body, PayloadBuffer payload, boolean checked) 
         try {
             if (checked) {
                 long _ = FieldLimits.check(body.array(), parser);
+                return FieldLimits.decode(body.array(), parser);
             }
             return parser.parseFrom(body.duplicate());
         } catch (IOException e) {

@@ -4,8 +4,10 @@ import com.google.protobuf.CodedInputStream;
 import com.google.protobuf.DescriptorProtos.FieldOptions;
 import com.google.protobuf.Descriptors.Descriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
+import com.google.protobuf.DiscardUnknownFieldsParser;
 import com.google.protobuf.ExtensionLite;
 import com.google.protobuf.Message;
+import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import com.google.protobuf.WireFormat;
 import java.io.IOException;
@@ -75,6 +77,16 @@ public final class FieldLimits {
         return check.heapBytes;
     }
 
+    /**
+     * Decodes a message that has passed {@link #check}, without its unknown fields. These fields
+     * have no limits, so no server may keep them.
+     */
+    @SuppressWarnings("unchecked") // All generated messages are full ones, as check needs them too.
+    public static <M extends MessageLite> M decode(byte[] message, Parser<M> parser)
+            throws IOException {
+        return (M) DiscardUnknownFieldsParser.wrap((Parser<Message>) parser).parseFrom(message);
+    }
+
     private static Shape shapeOf(Descriptor message) {
         List<FieldDescriptor> fields = message.getFields();
         int last = fields.stream().mapToInt(FieldDescriptor::getNumber).max().orElse(0);
@@ -107,7 +119,10 @@ public final class FieldLimits {
             int wireType = WireFormat.getTagWireType(tag);
             Rule rule = number < shape.byNumber().length ? shape.byNumber()[number] : null;
             boolean hasLength = wireType == WireFormat.WIRETYPE_LENGTH_DELIMITED;
-            // The parser would keep an unknown field. Both sides have the same version.
+            if (rule == null && wireType != WireFormat.WIRETYPE_START_GROUP && in.skipField(tag)) {
+                continue; // The peer may be of the next release. The decoding drops the field.
+            }
+            // The parser would take a field of another type for an unknown one.
             if (rule == null
                     || (wireType != rule.wireType() && !(hasLength && rule.field().isPackable()))) {
                 throw new IOException(shape.name() + " has no such field " + number);

@@ -34,7 +34,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.FairBudget;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -105,19 +107,33 @@ class BadPeerTest {
     }
 
     @Test
-    void aClientOfAnotherVersionIsCutOff() throws Exception {
+    void aClientOfTheNextReleaseIsServedAndLearnsOfAnUnknownCall() throws Exception {
+        try (var next = connected()) {
+            assertEquals(Handshake.OLDEST_VERSION, receive(next).getOldestVersion());
+            send(next, hello(Handshake.VERSION + 1));
+            var unknown = RpcHeader.newBuilder().setKind(RpcHeader.Kind.REQUEST).setMethod(9_999);
+            send(next, frame(unknown.setId(1).build()));
+            assertEquals("call 9999 is unknown to this release", nextReply(next).getError());
+            send(next, request(RpcMethod.STATFS, 2));
+            assertEquals(RpcStatus.OK.ordinal(), nextReply(next).getStatus());
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {Handshake.OLDEST_VERSION - 1, Handshake.VERSION + 2})
+    void aClientOfAFarVersionIsCutOff(int version) throws Exception {
         try (var other = connected()) {
             assertEquals(Handshake.VERSION, receive(other).getVersion());
-            send(other, hello(Handshake.VERSION - 1));
+            send(other, hello(version));
             // A connection that is up would get a PING before it ends.
             assertEquals(-1, other.getInputStream().read());
         }
         callGood();
     }
 
-    @Test
-    void aServerOfAnotherVersionIsRefusedWithBothNumbers() throws Exception {
-        int version = Handshake.VERSION - 1;
+    @ParameterizedTest
+    @ValueSource(ints = {Handshake.OLDEST_VERSION - 1, Handshake.VERSION + 2})
+    void aServerOfAFarVersionIsRefusedWithAdvice(int version) throws Exception {
         try (var tcp = new RpcTransport(client, RpcConfig.DEFAULT);
                 var listener =
                         context(metadata)
@@ -132,13 +148,8 @@ class BadPeerTest {
                 var refusal = assertInstanceOf(RpcException.class, failure.getCause());
                 assertEquals(RpcStatus.REFUSED, refusal.status());
                 String line = String.valueOf(refusal.getMessage());
-                assertTrue(
-                        line.endsWith(
-                                "it speaks version "
-                                        + version
-                                        + ", this side "
-                                        + Handshake.VERSION),
-                        line);
+                String side = version < Handshake.VERSION ? "the peer" : "this host";
+                assertTrue(line.endsWith(": upgrade " + side), line);
             }
         }
     }
@@ -473,9 +484,14 @@ class BadPeerTest {
         return context;
     }
 
+    /** The HELLO of a release that also works with the one before it. */
     private static byte[] hello(int version) {
         return frame(
-                RpcHeader.newBuilder().setKind(RpcHeader.Kind.HELLO).setVersion(version).build());
+                RpcHeader.newBuilder()
+                        .setKind(RpcHeader.Kind.HELLO)
+                        .setVersion(version)
+                        .setOldestVersion(version - 1)
+                        .build());
     }
 
     private Socket connected() throws Exception {

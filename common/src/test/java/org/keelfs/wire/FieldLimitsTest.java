@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.Message;
+import com.google.protobuf.UnknownFieldSet;
 import java.io.IOException;
 import java.util.Collections;
 import org.junit.jupiter.api.Test;
@@ -67,11 +68,35 @@ class FieldLimitsTest {
     }
 
     @Test
-    void unknownFieldsAndRepeatedMessagesAreRefused() {
+    void unknownFieldsAreDroppedAtEachDepth() throws IOException {
+        var field =
+                UnknownFieldSet.Field.newBuilder()
+                        .addVarint(1)
+                        .addLengthDelimited(ByteString.copyFromUtf8("new"));
+        var unknown = UnknownFieldSet.newBuilder().addField(999, field.build()).build();
+        RenewRequest known = renewal("a");
+        RenewRequest later =
+                known.toBuilder()
+                        .setUnknownFields(unknown)
+                        .setReport(known.getReport().toBuilder().setUnknownFields(unknown))
+                        .build();
+        assertPasses(later);
+        assertEquals(known, FieldLimits.decode(later.toByteArray(), RenewRequest.parser()));
+    }
+
+    @Test
+    void groupsAndRepeatedMessagesAreRefused() {
         RenewRequest renewal = renewal("a");
+        var group =
+                UnknownFieldSet.Field.newBuilder().addGroup(UnknownFieldSet.getDefaultInstance());
         assertEquals(
-                "StatusRequest has no such field 110",
-                refusal(renewal.toByteArray(), StatusRequest.getDefaultInstance()));
+                "StatusRequest has no such field 999",
+                refusal(
+                        UnknownFieldSet.newBuilder()
+                                .addField(999, group.build())
+                                .build()
+                                .toByteArray(),
+                        StatusRequest.getDefaultInstance()));
         byte[] twice = renewal.toByteString().concat(renewal.toByteString()).toByteArray();
         assertEquals("RenewRequest.report has more than 1 elements", refusal(twice, renewal));
     }

@@ -56,6 +56,11 @@ public final class Applier {
                 "the database is at record %d, but the log goes on behind record %d",
                 position,
                 entry.getPrevious());
+        // A later release marks rows that this one would misread with a new field of the entry.
+        Invariant.check(
+                entry.getUnknownFields().asMap().isEmpty(),
+                "record %d of the log needs a newer release of Keelfs: upgrade this host",
+                entry.getPosition());
         gathered.addAll(entry.getRowsList());
         nextPart++;
         if (!entry.getMore()) {

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
+import com.google.protobuf.UnknownFieldSet;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -55,6 +56,17 @@ class ApplierTest implements Applier.Target {
         assertEquals(List.of("abc"), writes);
         assertEquals(2, position);
         assertFalse(applier.isWithinLayer());
+    }
+
+    @Test
+    void anEntryOfALaterFormatIsNotApplied() {
+        var mark = UnknownFieldSet.Field.newBuilder().addVarint(10).build();
+        var later =
+                entry(1, 0, 1, "a")
+                        .setUnknownFields(UnknownFieldSet.newBuilder().addField(99, mark).build());
+        var refusal = assertThrows(InvariantViolation.class, () -> apply(later));
+        assertTrue(String.valueOf(refusal.getMessage()).contains("needs a newer release"));
+        assertEquals(List.of(), writes);
     }
 
     @Test
