@@ -95,7 +95,6 @@ public final class CapabilityKeys {
                     NodeKey.newBuilder()
                             .setKeyId(id)
                             .setKey(ByteString.copyFrom(nodeKey(node, id)))
-                            .setValidUntilMs((id + 2L) * PERIOD_MS)
                             .build());
         }
         return keys;

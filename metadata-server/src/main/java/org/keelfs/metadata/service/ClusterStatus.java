@@ -231,7 +231,6 @@ public final class ClusterStatus {
                 .setFreeBytes(report.freeBytes())
                 .setChunks(report.chunks())
                 .setBytesPerSecond(alive ? node.bytesPerSecond() : 0)
-                .setSyncP50Us(node.recentSyncs().quantileNs(0.5) / 1_000)
                 .setSyncP99Us(node.recentSyncs().quantileNs(0.99) / 1_000)
                 .setClockAheadMs(node.clock().aheadMs())
                 .setCertificateUntilMs(report.certificateUntilMs())
