@@ -198,6 +198,24 @@ final class KeelfsTest {
         assertTrue(onlyErrorLine().contains("empty"), () -> onlyErrorLine());
     }
 
+    /** The limit counts bytes, not characters. */
+    @Test
+    void aRackNameThatNoNodeCouldRegisterIsRefused() {
+        Path dir = temp.resolve("host");
+        assertEquals(
+                ExitCode.USAGE,
+                Keelfs.run(
+                        "cluster",
+                        "create",
+                        "--name=a",
+                        "--foreground",
+                        "--dir=" + dir,
+                        "--node=" + temp,
+                        "--rack=" + "ä".repeat(128)));
+        assertTrue(onlyErrorLine().contains("at most 255 bytes"), () -> onlyErrorLine());
+        assertTrue(Files.notExists(dir));
+    }
+
     @Test
     void everyCommandHasHelp() {
         var waiting = new ArrayList<>(List.of(Keelfs.commandLine("")));

@@ -408,8 +408,8 @@ public final class ChunkIo implements AutoCloseable {
             case StaleEpoch _ -> throw stale(chunk);
             case QuorumLost(var silent) -> {
                 String what =
-                        "%s %s is not stored: no majority, no answer from %s"
-                                .formatted(chunk.id(), run, nodes.describe(silent));
+                        "%s %s is not stored: no majority, %s"
+                                .formatted(chunk.id(), run, nodes.whyNoMajority(silent));
                 nodes.warn(what);
                 throw new FsException(Errno.EIO, what);
             }
@@ -480,7 +480,7 @@ public final class ChunkIo implements AutoCloseable {
                                     case StaleEpoch _ ->
                                             stampsReopened(chunk, part.run(), deadlineNs);
                                     case QuorumLost(var silent) ->
-                                            noStamps(chunk, nodes.describe(silent));
+                                            noStamps(chunk, nodes.whyNoMajority(silent));
                                     default -> stampsLater(chunk, part.run(), deadlineNs);
                                 });
     }

@@ -393,13 +393,9 @@ final class ChunkOpener {
             case StaleEpoch(long promised) ->
                     again(opening, "epoch " + promised + " is promised", chunk.epoch());
             case QuorumLost(var silent) -> {
-                String nodes = shared.nodes().describe(silent);
-                LOG.warn("{} cannot be opened: no majority, waited for {}", chunk.id(), nodes);
-                fail(
-                        opening,
-                        new FsException(
-                                Errno.EIO,
-                                chunk.id() + " has no majority; no answer from " + nodes));
+                String why = shared.nodes().whyNoMajority(silent);
+                LOG.warn("{} cannot be opened: no majority; {}", chunk.id(), why);
+                fail(opening, new FsException(Errno.EIO, chunk.id() + " has no majority; " + why));
             }
         }
     }

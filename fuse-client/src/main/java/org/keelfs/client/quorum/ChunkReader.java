@@ -263,7 +263,7 @@ final class ChunkReader {
                     }
                     case QuorumLost(var silent) -> {
                         chunk.onMajorityLost();
-                        fail("no majority; no answer from " + nodes.describe(silent));
+                        fail("no majority; " + nodes.whyNoMajority(silent));
                         return false;
                     }
                 }

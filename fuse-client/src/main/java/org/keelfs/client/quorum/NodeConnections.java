@@ -175,6 +175,13 @@ public final class NodeConnections implements AutoCloseable {
                         .formatted(pack, describe(without)));
     }
 
+    /** Why a round has found no majority. */
+    String whyNoMajority(List<NodeId> silent) {
+        return silent.isEmpty()
+                ? "the nodes answer, but too few have a usable replica"
+                : "no answer from " + describe(silent);
+    }
+
     String degraded() {
         return describe(degraded);
     }

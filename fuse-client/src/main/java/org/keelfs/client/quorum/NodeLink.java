@@ -445,7 +445,8 @@ final class NodeLink {
         }
     }
 
-    private synchronized void onCrowded() {
+    /** The node is short of memory. */
+    synchronized void onCrowded() {
         reads.onCongestion();
         writes.onCongestion();
     }

@@ -38,9 +38,16 @@ final class RelayPolicy {
     /** Bytes of pushes in flight: 1 Gbit/s for 80 ms. A node parks up to 16 MiB for one client. */
     private static final int WINDOW_BYTES_MAX = 10 << 20;
 
+    /** The window after the answer of a crowded node, as in {@link FrameWindow}. */
+    private static final int WINDOW_BYTES_CROWDED = 4 << 20;
+
+    /** Each other answer widens that window, so it is whole again after some 30 runs. */
+    private static final int WINDOW_BYTES_STEP = 64 << 10;
+
     private final RelayMode mode;
     private final LineRate rate;
     private int runs;
+    private int windowBytesMax = WINDOW_BYTES_MAX;
 
     RelayPolicy(RelayMode mode, LineRate rate) {
         this.mode = mode;
@@ -86,7 +93,15 @@ final class RelayPolicy {
      * deadline stays short.
      */
     int windowBytes() {
-        return (int) Math.clamp(assumedRate(), 1, WINDOW_BYTES_MAX);
+        return (int) Math.clamp(assumedRate(), 1, windowBytesMax);
+    }
+
+    /** A replica has answered a relayed write. */
+    void onAnswer(boolean crowded) {
+        windowBytesMax =
+                crowded
+                        ? WINDOW_BYTES_CROWDED
+                        : Math.min(WINDOW_BYTES_MAX, windowBytesMax + WINDOW_BYTES_STEP);
     }
 
     private double assumedRate() {

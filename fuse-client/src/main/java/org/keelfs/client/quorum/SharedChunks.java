@@ -249,9 +249,7 @@ final class SharedChunks {
 
     void warnOfNoMajority(OpenChunk chunk, List<NodeId> silent) {
         parts.nodes()
-                .warn(
-                        "%s waits for a majority; no answer from %s"
-                                .formatted(chunk.id(), parts.nodes().describe(silent)));
+                .warn(chunk.id() + " waits for a majority; " + parts.nodes().whyNoMajority(silent));
     }
 
     /** The size of the device at the server, bytes. 0 if the device is not shared any more. */

@@ -232,7 +232,7 @@ public final class WriteRelay {
                 run.link(node)
                         .client()
                         .call(RpcMethod.SECTORS, run.frame(node), config.attemptMs())
-                        .thenApply(reply -> answerOf(reply, push.relay))
+                        .thenApply(reply -> answerOf(reply, push.relay, run.link(node)))
                         .whenComplete(
                                 (answer, _) -> {
                                     if (answer == null) {
@@ -249,9 +249,15 @@ public final class WriteRelay {
     }
 
     /** Null: the node has not done the write. */
-    private @Nullable SectorAnswer answerOf(RpcReply reply, NodeId relay) {
+    private @Nullable SectorAnswer answerOf(RpcReply reply, NodeId relay, NodeLink from) {
         try {
             SectorBatchReply batch = reply.decode(SectorBatchReply.parser());
+            if (batch.getCrowded()) {
+                from.onCrowded();
+            }
+            synchronized (this) {
+                policy.onAnswer(batch.getCrowded());
+            }
             if (batch.getNoBytes()) {
                 shun(relay, "bytes that it has relayed did not arrive unchanged");
                 return null;

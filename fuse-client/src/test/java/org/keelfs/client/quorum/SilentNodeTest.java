@@ -115,6 +115,18 @@ class SilentNodeTest {
         assertEquals(0, runs.bytesInUse());
     }
 
+    /** A round also fails when all replicas answer, and too many of them are damaged. */
+    @Test
+    void aMessageBlamesSilenceOnlyIfANodeIsSilent() {
+        var nodes =
+                new NodeConnections((_, _, _) -> new SilentNode(), QuorumConfig.of(1 << 20, 1_000));
+        var node = new NodeId(1);
+        assertEquals("no answer from " + node, nodes.whyNoMajority(List.of(node)));
+        assertEquals(
+                "the nodes answer, but too few have a usable replica",
+                nodes.whyNoMajority(List.of()));
+    }
+
     @Test
     void bytesDoNotWaitForIt() {
         var link =

@@ -2,6 +2,7 @@ package org.keelfs.client.quorum;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
@@ -64,15 +65,22 @@ final class WriteRelayTest {
     private final BufferPool runs = new BufferPool("runs", 64 << 20);
     private final List<Relay> relays = cluster.nodes.stream().map(Relay::new).toList();
     private final AtomicLong sentBytes = new AtomicLong();
+    private final NodeConnections connections =
+            new NodeConnections(
+                    (_, _, port) -> relays.get(port - 1),
+                    new QuorumConfig(256, 20_000, 5_000, 30_000).withRelay(RelayMode.ON));
     private final ChunkIo mount =
             new ChunkIo(
                     new QuorumConfig(256, 20_000, 5_000, 30_000),
                     cluster.layouts(1),
-                    new NodeConnections(
-                            (_, _, port) -> relays.get(port - 1),
-                            new QuorumConfig(256, 20_000, 5_000, 30_000).withRelay(RelayMode.ON)),
+                    connections,
                     cluster.timer,
                     cluster.workers);
+
+    /** Of the mount, at its last push. */
+    private volatile int window;
+
+    private volatile boolean crowded;
     private int files;
 
     /** A node with the conduct of a relay in front. PushTest has the real one. */
@@ -92,6 +100,7 @@ final class WriteRelayTest {
             if (body instanceof PushRequest push) {
                 ByteString bytes = ByteString.copyFrom(payload.getFirst().bytes());
                 payload.getFirst().release();
+                window = connections.relay().window();
                 return onPush(push, bytes);
             }
             ByteString hash = ((SectorBatchRequest) body).getPushed();
@@ -104,7 +113,19 @@ final class WriteRelayTest {
             }
             PayloadBuffer joined = cluster.replies.allocate(bytes.size());
             bytes.copyTo(joined.bytes());
-            return node.call(method, body, List.of(joined), timeoutMs);
+            var answer = node.call(method, body, List.of(joined), timeoutMs);
+            return crowded ? answer.thenCompose(Relay::asCrowded) : answer;
+        }
+
+        private static CompletableFuture<RpcReply> asCrowded(RpcReply answer) {
+            try {
+                return reply(
+                        answer.decode(SectorBatchReply.parser()).toBuilder()
+                                .setCrowded(true)
+                                .build());
+            } finally {
+                answer.release();
+            }
         }
 
         private CompletableFuture<RpcReply> onPush(PushRequest push, ByteString bytes) {
@@ -224,6 +245,23 @@ final class WriteRelayTest {
         write(3, RUN);
         // The other two share a relay, unless the blame fell on them.
         assertEquals((conduct == Conduct.REACHES_NOBODY ? 9L : 6L) * RUN_BYTES, sentBytes.get());
+    }
+
+    @Test
+    void aCrowdedNodeNarrowsTheWindowForAWhile() {
+        crowded = true;
+        write(1, RUN);
+        assertEquals(4, windowOnAFastLine());
+
+        crowded = false;
+        write(RUNS, RUN);
+        assertTrue(windowOnAFastLine() > 4);
+    }
+
+    private int windowOnAFastLine() {
+        connections.relay().onDelivered(1 << 30, System.nanoTime() - 1_000_000, 0);
+        write(1, RUN);
+        return window;
     }
 
     @Test
