@@ -123,7 +123,7 @@ function showNodes(cluster) {
     node.diskFailing ? ['failing: replace it', 'bad']
       : node.diskErrors ? [plural(node.diskErrors, 'error'), 'bad'] : ['good', 'good'],
     scrub(node),
-    [`${bytes(node.freeBytes)} of ${bytes(node.totalBytes)}`, node.freeBytes < node.totalBytes / 10 ? 'bad' : ''],
+    [noted(bytes(node.freeBytes), `of ${bytes(node.totalBytes)}`.replaceAll(' ', '\u00a0')), node.freeBytes < node.totalBytes / 10 ? 'bad' : ''],
     node.chunks.toLocaleString('en'),
     `${bytes(node.bytesPerSecond)}/s`,
     milliseconds(node.fsyncP99Ms),
@@ -135,7 +135,7 @@ function showNodes(cluster) {
 function scrub(node) {
   const found = [[node.damagedSectors, 'damaged'], [node.repairedSectors, 'repaired']]
     .filter(([sectors]) => sectors > 0).map(([sectors, state]) => `${plural(sectors, 'sector')} ${state}`);
-  return [noted(node.lastScrubMs ? moment(node.lastScrubMs) : 'none yet', found.join(', ')), node.damagedSectors > 0 ? 'bad' : ''];
+  return [noted(node.lastScrubMs ? new Date(node.lastScrubMs).toLocaleDateString() : 'none yet', found.join(', ')), node.damagedSectors > 0 ? 'bad' : ''];
 }
 
 function changes(node) {
@@ -148,7 +148,7 @@ function changes(node) {
   if (node.state === 'draining' || node.state === 'maintenance') {
     return button('serve', 'Serve', `Use ${name} as usual again?`);
   }
-  return make('span', {},
+  return make('span', { class: 'buttons' },
     button('drain', 'Drain', `Move all chunks of ${name} to other nodes? It serves meanwhile, and can be switched off when it is empty.`),
     button('maintenance', 'Maintenance', `Announce one hour of maintenance for ${name}? Its chunks are not copied when it is silent.`));
 }

@@ -31,7 +31,7 @@ final class Browser implements AutoCloseable {
         options.setAcceptInsecureCerts(true);
         options.addArguments(
                 "--headless",
-                "--disable-gpu",
+                "--disable-gpu", "--hide-scrollbars",
                 "--disable-quic",
                 "--no-first-run",
                 "--disable-background-networking",
