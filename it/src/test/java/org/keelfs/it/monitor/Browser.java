@@ -31,7 +31,8 @@ final class Browser implements AutoCloseable {
         options.setAcceptInsecureCerts(true);
         options.addArguments(
                 "--headless",
-                "--disable-gpu", "--hide-scrollbars",
+                "--disable-gpu",
+                "--hide-scrollbars",
                 "--disable-quic",
                 "--no-first-run",
                 "--disable-background-networking",

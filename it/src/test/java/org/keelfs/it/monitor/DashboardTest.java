@@ -1,5 +1,4 @@
 package org.keelfs.it.monitor;
-import java.util.stream.Stream;
 
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -18,6 +17,7 @@ import java.time.ZoneId;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipFile;
 import org.junit.jupiter.api.AfterAll;
@@ -262,8 +262,12 @@ final class DashboardTest {
             browser.element("nav a[href='packs.html']").click();
             browser.await("#rules", "main /archive at once 2+1 yes *.iso 1.0 MiB");
             browser.await("#rules", "main /<i> 7d 2+1 no - 1.0 MiB");
-// Each compressed block of 64 KiB still takes a sector.
-assertEquals(List.of("24.0 MiB", "12.4 MiB", "36.0 MiB", "11.3 MiB", "12.4 MiB"), Stream.of("#data", "#stored", "#dedup", "#lz4", "#parity").map(browser::text).toList());
+            // Each compressed block of 64 KiB still takes a sector.
+            assertEquals(
+                    List.of("24.0 MiB", "12.4 MiB", "36.0 MiB", "11.3 MiB", "12.4 MiB"),
+                    Stream.of("#data", "#stored", "#dedup", "#lz4", "#parity")
+                            .map(browser::text)
+                            .toList());
             String run = browser.text("#runs tbody");
             assertTrue(run.matches("(?s)main \\S+ finished .* 1 12.0 MiB 0 B 0"), run);
             browser.replace("/<i>", "/backups");
@@ -336,8 +340,7 @@ assertEquals(List.of("24.0 MiB", "12.4 MiB", "36.0 MiB", "11.3 MiB", "12.4 MiB")
         browser.await("#servers tbody td:nth-child(6)", ":");
         browser.await("#nodes", "127.0.0.1:" + ConfigFiles.setting(cluster.config(node), "port"));
         browser.await("#nodes", "sectors ");
-        browser.await(
-                "#nodes", "/" + Year.now(ZoneId.systemDefault())); // The date of a scrub.
+        browser.await("#nodes", "/" + Year.now(ZoneId.systemDefault())); // The date of a scrub.
         String work =
                 "while :; do head -c 4M /dev/urandom > log; sync log; cat '%s/log' > /dev/null; sleep 0.3; done";
         try (Background _ = cluster.inBackground(work.formatted(cluster.mount(2)), SHELL)) {
