@@ -63,17 +63,14 @@ final class DeviceLists {
                 .setShared(file.isSharedDevice())
                 .setSizeBytes(file.size())
                 .setUsedBytes(file.allocatedSectors() * SectorRun.SECTOR_BYTES)
-                .addAllUsers(
-                        users.stream()
-                                .limit(USERS_MAX)
-                                .map(
-                                        user ->
-                                                user.getHolder()
-                                                        + (user.getDisconnected()
-                                                                ? " (disconnected)"
-                                                                : ""))
-                                .toList())
+                .addAllUsers(users.stream().limit(USERS_MAX).map(DeviceLists::user).toList())
                 .setMoreUsers(Math.max(0, users.size() - USERS_MAX))
                 .build();
+    }
+
+    /** A mount chooses its name. 100 characters take up to 300 bytes. */
+    private static String user(Blocker user) {
+        return "%.100s%s"
+                .formatted(user.getHolder(), user.getDisconnected() ? " (disconnected)" : "");
     }
 }
