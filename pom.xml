@@ -5,7 +5,7 @@
 
   <groupId>org.keelfs</groupId>
   <artifactId>keelfs</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>0.1.0</version>
   <packaging>pom</packaging>
   <name>Keelfs</name>
 
@@ -302,7 +302,8 @@
                   <fileset>
                     <directory>${dist.lib}</directory>
                     <includes>
-                      <include>${project.artifactId}-${project.version}.jar</include>
+                      <!-- Also the jar of an earlier version. -->
+                      <include>${project.artifactId}-?.*.jar</include>
                     </includes>
                   </fileset>
                 </filesets>

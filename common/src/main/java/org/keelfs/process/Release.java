@@ -2,7 +2,7 @@ package org.keelfs.process;
 
 /** The version of this program. */
 public final class Release {
-    public static final String VERSION = "0.1.0-SNAPSHOT";
+    public static final String VERSION = "0.1.0";
 
     private Release() {}
 }
