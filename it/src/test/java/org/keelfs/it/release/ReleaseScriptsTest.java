@@ -1,0 +1,124 @@
+package org.keelfs.it.release;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import javax.tools.ToolProvider;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
+
+/** Runs {@code scripts/kept-stores} and {@code scripts/upgrade-check}. */
+@Tag(Tags.PACKAGE)
+@Timeout(value = 960, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+final class ReleaseScriptsTest {
+    private static final Duration RUN = Duration.ofMinutes(15);
+    private static final Pattern VERSION = Pattern.compile("(?<=int VERSION = )[0-9]+");
+
+    @TempDir(factory = ClusterDirectory.class)
+    Path directory;
+
+    private Path scratch;
+    private Cluster cluster;
+
+    /**
+     * The scripts have clusters of their own. This one only gives them the classes of this build.
+     */
+    @BeforeEach
+    void prepare() throws IOException {
+        scratch = Files.createDirectory(directory.resolve("scratch"));
+        cluster = Cluster.builder().prepare(directory.resolve("run"));
+        cluster.environment().put("TMPDIR", scratch.toString());
+    }
+
+    @AfterEach
+    void nothingIsLeft() throws IOException {
+        cluster.close();
+        try (Stream<Path> files = Files.list(scratch)) {
+            assertEquals(List.of(), files.toList());
+        }
+        String search =
+                "grep -F ' %1$s/' /proc/self/mountinfo; grep -lszxF 'TMPDIR=%1$s' /proc/[0-9]*/environ";
+        assertEquals("", Shell.bash(directory, Map.of(), search.formatted(scratch), RUN).output());
+    }
+
+    @Test
+    void aClusterStartsOnTheKeptStoresAndOnTheirBackup() {
+        cluster.script("kept-stores", List.of("check", KeptStoresTest.ARCHIVE.toString()), RUN)
+                .orThrow();
+    }
+
+    @Test
+    void thisBuildIsUpgradedToTheNextProtocolUnderLoad() throws IOException {
+        assertTrue(upgradeBy(1).orThrow().contains("The upgrade works"));
+    }
+
+    @Test
+    void anUpgradeThatSkipsAProtocolFails() throws IOException {
+        Shell.Result result = upgradeBy(2);
+        assertEquals(1, result.exitCode(), result.toString());
+        assertTrue(result.errors().contains("is too old for this side"), result.toString());
+    }
+
+    @Test
+    void badArgumentsGetOneLine() {
+        for (var arguments :
+                List.of(List.of("no-such-commit"), List.of("--classpath"), List.of("a", "b"))) {
+            Shell.Result result = cluster.script("upgrade-check", arguments, RUN);
+            assertEquals(2, result.exitCode());
+            assertEquals(1, result.errors().lines().count(), result.errors());
+        }
+    }
+
+    /**
+     * Upgrades this build to a copy with a later protocol version, which also works with the
+     * version before.
+     */
+    private Shell.Result upgradeBy(int versions) throws IOException {
+        String source =
+                Files.readString(
+                        Path.of(
+                                System.getProperty("keelfs.root", "."),
+                                "common/src/main/java/org/keelfs/rpc/Handshake.java"));
+        int later =
+                Integer.parseInt(
+                                VERSION.matcher(source).results().findFirst().orElseThrow().group())
+                        + versions;
+        String raised = VERSION.matcher(source).replaceFirst(Integer.toString(later));
+        String changed =
+                raised.replaceFirst(
+                        "(?<=int OLDEST_VERSION = )[0-9]+", Integer.toString(later - 1));
+        assertNotEquals(source, changed);
+        Path classes = Files.createDirectory(directory.resolve("later"));
+        Path file = Files.writeString(classes.resolve("Handshake.java"), changed);
+        String[] options = {
+            "-proc:none",
+            "-cp",
+            System.getProperty("java.class.path"),
+            "-d",
+            classes.toString(),
+            file.toString()
+        };
+        assertEquals(0, ToolProvider.getSystemJavaCompiler().run(null, null, null, options));
+
+        String present = String.valueOf(cluster.environment().get("KEELFS_CLASSPATH"));
+        cluster.environment().put("KEELFS_CLASSPATH", classes + ":" + present);
+        return cluster.script("upgrade-check", List.of("--classpath", present), RUN);
+    }
+}
