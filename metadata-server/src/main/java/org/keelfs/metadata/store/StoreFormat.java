@@ -11,7 +11,10 @@ import org.keelfs.base.AtomicFile;
  * synced before the database is created, and is checked before the database is opened.
  */
 final class StoreFormat {
-    /** Raise this number with every change of a table, a key, a row or a recorded answer. */
+    /**
+     * Raise this number with a change of a table, a key or a row that the last release would
+     * misread, and go on reading the older format (docs/design/releases.md).
+     */
     private static final String FORMAT = "10";
 
     private static final String NAME = "format";

@@ -62,7 +62,10 @@ public record StoreIdentity(
     private static final int BYTES_MIN = 96;
     private static final int MAGIC = 0x44494c4b;
 
-    /** Raise this number with every change of this file, of the log or of the index. */
+    /**
+     * Raise this number with every change of this file, of the log or of the index, and go on
+     * reading the older format (docs/design/releases.md).
+     */
     private static final int FORMAT = 8;
 
     private static final int RANDOM_BYTES = 16;
