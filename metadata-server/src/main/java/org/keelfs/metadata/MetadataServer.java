@@ -36,41 +36,16 @@ public final class MetadataServer implements Daemon {
         LastLogError.keepIn(config.dataDir());
         Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
         CountDownLatch stop = new CountDownLatch(1);
-        CountDownLatch stopped = new CountDownLatch(1);
-        Thread hook =
-                Thread.ofPlatform()
-                        .name("metadata-stop")
-                        .unstarted(
-                                () -> {
-                                    stop.countDown();
-                                    awaitUninterruptibly(stopped);
-                                });
         try (var server = new RunningServer(config, MetadataServer::halt)) {
-            Runtime.getRuntime().addShutdownHook(hook);
+            DaemonProcess.onStop(stop::countDown);
             DaemonProcess.onHangUp(server::renewCertificate);
             LOG.info("{} listens on {}", config.name(), server.address());
             server.onRemoved(stop::countDown);
             DaemonProcess.ready();
             stop.await();
             LOG.info("{} stops", config.name());
-        } finally {
-            stopped.countDown();
         }
         return 0;
-    }
-
-    private static void awaitUninterruptibly(CountDownLatch latch) {
-        boolean interrupted = false;
-        while (latch.getCount() > 0) {
-            try {
-                latch.await();
-            } catch (InterruptedException e) {
-                interrupted = true;
-            }
-        }
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     private static void halt(Throwable failure) {

@@ -43,6 +43,9 @@ import picocli.CommandLine.Option;
 public final class CoordCommand implements Callable<Integer> {
     private static final int REPLICAS = 3;
 
+    /** The exit code of a process that SIGINT has ended. */
+    private static final int EXIT_INTERRUPTED = 130;
+
     @Mixin SharedDirectory directory = new SharedDirectory();
 
     @Option(
@@ -65,7 +68,7 @@ public final class CoordCommand implements Callable<Integer> {
             paramLabel = "xor|K+M",
             converter = UnitOptions.CodeConverter.class,
             description =
-                    "The default of `put --parity`: fragments instead of replicas; xor is 2+1.")
+                    "The volume's default: `put` stores fragments instead of replicas; xor is 2+1. Later starts keep it.")
     @Nullable ErasureCode parity;
 
     @Override
@@ -151,7 +154,7 @@ public final class CoordCommand implements Callable<Integer> {
                     "another coord or another program has port %s of %s"
                             .formatted(ConfigFiles.setting(config, "port"), config));
         }
-        SharedDirectory.remember(cluster, replicas, parity);
+        SharedDirectory.remember(cluster, replicas);
         return config;
     }
 
@@ -168,6 +171,9 @@ public final class CoordCommand implements Callable<Integer> {
                         VolumeCommand.makeMain(admin, replicas, cluster.paths().password());
                     }
                     if (missing.isEmpty()) {
+                        if (parity != null && !setParity(cluster, parity, server)) {
+                            return;
+                        }
                         System.out.printf(
                                 "ready: volume main in %s, %s%s; Ctrl-C stops the server%n",
                                 cluster.directory(),
@@ -200,5 +206,42 @@ public final class CoordCommand implements Callable<Integer> {
             }
         }
         return missing;
+    }
+
+    /**
+     * The volume's parity is a pack rule for its root. A child process sets the rule, because the
+     * memory of this process is sized for a server.
+     *
+     * @return false if the server has ended first
+     */
+    private static boolean setParity(LocalCluster cluster, ErasureCode code, Future<?> server)
+            throws IOException, InterruptedException {
+        Process child =
+                new ProcessBuilder(
+                                Launcher.SCRIPT,
+                                "pack",
+                                "rule",
+                                "/",
+                                "--parity=" + code,
+                                "--after=0s",
+                                "--min-size=0",
+                                "--dir=" + cluster.directory())
+                        .inheritIO()
+                        .start();
+        try {
+            while (child.isAlive() && !server.isDone()) {
+                AdminConnection.pause();
+            }
+            // Ctrl-C reaches the child too, and the child ends sooner than the server.
+            if (server.isDone() || child.exitValue() == EXIT_INTERRUPTED) {
+                return false;
+            }
+            if (child.exitValue() != ExitCode.OK) {
+                throw new CliException(child.exitValue(), "--parity " + code + " was not set");
+            }
+            return true;
+        } finally {
+            child.destroy();
+        }
     }
 }

@@ -7,11 +7,9 @@ import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.AtomicFile;
-import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
-import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Option;
 
 /**
@@ -59,7 +57,7 @@ final class SharedDirectory {
             cluster.requireNoFilesOfOthers();
             cluster.makeDirectories();
             if (!Files.exists(cluster.paths().coord())) {
-                remember(cluster, 0, null);
+                remember(cluster, 0);
             }
             cluster.makeCertificates(List.of(SERVER), List.of());
             cluster.configure(List.of(SERVER), new LocalCluster.Size(0, 0, 0), 1);
@@ -68,17 +66,12 @@ final class SharedDirectory {
     }
 
     /**
-     * Keeps the options of {@code coord} for its next start, and for {@code put}.
+     * Keeps the {@code --replication} of {@code coord} for its next start.
      *
      * @param replicas 0: not chosen yet
      */
-    static void remember(LocalCluster cluster, int replicas, @Nullable ErasureCode parity)
-            throws IOException {
-        String text =
-                "# The options of the last `keelfs coord`.\nreplication: "
-                        + replicas
-                        + "\n"
-                        + (parity == null ? "" : "parity: " + ConfigFiles.quoted(parity) + "\n");
+    static void remember(LocalCluster cluster, int replicas) throws IOException {
+        String text = "# What `keelfs coord` was asked for.\nreplication: " + replicas + "\n";
         AtomicFile.write(
                 cluster.paths().coord(), text.getBytes(StandardCharsets.UTF_8), "rw-r--r--");
     }

@@ -26,13 +26,6 @@ public final class ParityOptions {
         return code;
     }
 
-    /** Takes this code unless the command line has one. Empty: no default. */
-    void defaultTo(String text) {
-        if (code == null && !text.isEmpty()) {
-            code = ErasureCode.parse(text);
-        }
-    }
-
     public boolean lz4() {
         return lz4;
     }

@@ -9,6 +9,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -57,7 +58,7 @@ public final class PutCommand implements Callable<Integer> {
                     ExitCode.USAGE, "give the path in the volume once: as NAME or as --name NAME");
         }
         name = name.isEmpty() ? nameOption : name;
-        parity.defaultTo(options.defaultParity());
+
         parity.refuseAlone(dedup, "--dedup");
         ErasureCode code = parity.code();
         try (ReadableByteChannel from = open();
@@ -68,8 +69,12 @@ public final class PutCommand implements Callable<Integer> {
             if (path.size() == 2 && path.getFirst().equals(Name.of(DeviceNames.DIRECTORY))) {
                 session.devices().requireUnused(path.getLast().toString());
             }
+            PackOptions form =
+                    code == null
+                            ? formByRule(session)
+                            : new PackOptions(code, parity.lz4(), dedup, 0);
             try {
-                if (code == null) {
+                if (form == null) {
                     session.files()
                             .write(
                                     name,
@@ -78,7 +83,7 @@ public final class PutCommand implements Callable<Integer> {
                                             session.files()
                                                     .copy(from, inode, handle, progress::onCopied));
                 } else {
-                    writePacked(session, code, from, progress);
+                    writePacked(session, form, from, progress);
                 }
             } catch (FsException e) {
                 throw VolumeFiles.naming(name, session.explained(e));
@@ -87,14 +92,27 @@ public final class PutCommand implements Callable<Integer> {
         return ExitCode.OK;
     }
 
+    /** The form of the pack rule by which the new file is cold at once. Null: replicas. */
+    private @Nullable PackOptions formByRule(VolumeSession session) throws IOException {
+        String path = PackRuleSet.normalize(name);
+        PackRule rule = PackRuleSet.read(session).ruleFor(path);
+        if (rule == null || rule.afterMs() != 0) {
+            return null;
+        }
+        // The size of a pipe is not known.
+        boolean isSmall =
+                !file.equals("-")
+                        && Files.isRegularFile(Path.of(file))
+                        && Files.size(Path.of(file)) < rule.minSizeBytes();
+        return isSmall ? null : rule.optionsFor(path);
+    }
+
     private void writePacked(
-            VolumeSession session, ErasureCode code, ReadableByteChannel from, Progress progress)
+            VolumeSession session, PackOptions form, ReadableByteChannel from, Progress progress)
             throws IOException {
         try (Packer packer = session.packer()) {
-            packer.requireNodes(code);
-            var upload =
-                    new PackedUpload(
-                            session, packer, new PackOptions(code, parity.lz4(), dedup, 0));
+            packer.requireNodes(form.code());
+            var upload = new PackedUpload(session, packer, form);
             session.files()
                     .write(
                             name,

@@ -17,7 +17,6 @@ import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.admin.VolumeCommand;
-import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
@@ -85,14 +84,6 @@ public final class VolumeSession implements AutoCloseable {
         /** The files of this host. */
         public InstallPaths paths() {
             return InstallPaths.of(dir);
-        }
-
-        /** The parity that {@code keelfs coord} was given for this volume. Empty: none. */
-        String defaultParity() {
-            boolean isMain = volume == null || volume.equals(VolumeCommand.MAIN);
-            return isMain && config == null && !usesLogin()
-                    ? ConfigFiles.setting(paths().coord(), "parity")
-                    : "";
         }
 
         /** Whether a configuration or a volume is named. */

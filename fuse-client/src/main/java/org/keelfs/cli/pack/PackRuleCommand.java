@@ -7,6 +7,8 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.mount.PackRule;
+import org.keelfs.cli.mount.PackRuleSet;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;

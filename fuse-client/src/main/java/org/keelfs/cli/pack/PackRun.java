@@ -8,6 +8,8 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.mount.PackRule;
+import org.keelfs.cli.mount.PackRuleSet;
 import org.keelfs.cli.mount.PackWorkers;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.Progress;

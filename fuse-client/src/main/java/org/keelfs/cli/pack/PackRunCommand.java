@@ -14,6 +14,8 @@ import org.keelfs.base.Printable;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.AdminOptions;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.mount.PackRule;
+import org.keelfs.cli.mount.PackRuleSet;
 import org.keelfs.cli.mount.VolumeFiles;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;

@@ -6,6 +6,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.AdminOptions;
+import org.keelfs.cli.mount.PackRuleSet;
 import org.keelfs.cli.mount.VolumeFiles;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.ExitCode;

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.admin.UnitOptions;
+import org.keelfs.cli.mount.PackRule;
 import org.keelfs.cli.mount.ParityOptions;
 import org.keelfs.model.ErasureCode;
 import picocli.CommandLine.Mixin;

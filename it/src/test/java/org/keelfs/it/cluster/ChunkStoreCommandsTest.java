@@ -15,21 +15,27 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
+import javax.tools.ToolProvider;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** The commands of docs/operations/chunk-store.md, typed in an empty directory. */
+/**
+ * The commands of docs/operations/chunk-store.md, typed in an empty directory by a user other than
+ * root.
+ */
 @Tag(Tags.FAULTS)
 @Timeout(value = 600, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 final class ChunkStoreCommandsTest {
     private static final Duration WAIT = Duration.ofSeconds(120);
     private static final Path ROOT =
             Path.of(System.getProperty("keelfs.root", ".")).toAbsolutePath().normalize();
+    private static final int USER = 4321;
     private static final String COORD = "coord --nodes n1,n2,n3 --replication 2";
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
@@ -37,6 +43,11 @@ final class ChunkStoreCommandsTest {
 
     @AutoClose private final PortRange ports = PortRange.reserve();
     private final Map<String, Process> servers = new HashMap<>();
+
+    @BeforeEach
+    void giveTheDirectoryToTheUser() throws IOException {
+        Files.setAttribute(directory, "unix:uid", USER);
+    }
 
     @AfterEach
     void killServers() throws InterruptedException {
@@ -66,13 +77,15 @@ final class ChunkStoreCommandsTest {
         assertRefused(2, "node --id n1 --listen " + address(4), address(1));
         String layout = keelfs("layout iso/f").orThrow();
         assertTrue(layout.contains("2+1"), layout);
+        assertEquals(USER, Files.getAttribute(directory.resolve("run/data/n1"), "unix:uid"));
+        assertGetRefusesAWrongHash();
 
         assertEquals(0, interrupt("n1"));
         assertGets(bytes, "get iso/f --out ./g");
 
         assertEquals(0, interrupt("n2"));
         assertEquals(0, interrupt("n3"));
-        assertEquals(130, interrupt("coord"));
+        assertEquals(0, interrupt("coord"));
         assertRefused(2, "coord --nodes n1,n2,n3 --replication 3", "made with --replication 2");
         start("coord", "coord --nodes n1,n2," + address(3) + " --replication 2");
         await("coord", "two replicas need both");
@@ -81,6 +94,61 @@ final class ChunkStoreCommandsTest {
         }
         await("coord", "ready: ");
         assertGets(bytes, "get iso/f ./g");
+
+        // Another host has only the settings of a client.
+        keelfs("put f later --config run/conf/client.yaml").orThrow();
+        assertTrue(keelfs("layout later").orThrow().contains("2+1"), "the volume keeps its parity");
+    }
+
+    @Test
+    void twoReplicasNeedBothNodes() throws Exception {
+        byte[] bytes = {1, 2, 3};
+        Files.write(directory.resolve("f"), bytes);
+        start("n1", node(1));
+        start("n2", node(2));
+        start("coord", "coord --nodes n1,n2 --replication 2");
+        await("coord", "two replicas need both");
+        await("coord", "ready: ");
+        keelfs("put f --name f").orThrow();
+        assertTrue(keelfs("layout f").orThrow().contains("2 replicas"));
+        assertGets(bytes, "get f --out g");
+
+        assertEquals(0, interrupt("n2"));
+        Shell.Result status = keelfs("status");
+        assertTrue(
+                status.output().contains("2 replicas need 2 live storage nodes"), status::toString);
+        assertRefused(
+                1,
+                keelfs("KEELFS_OPERATION_TIMEOUT=5s", "put f --name second"),
+                "too few nodes are alive");
+    }
+
+    /** A faulty client stores a pack whose sectors are authentic, and whose SHA-256 is wrong. */
+    private void assertGetRefusesAWrongHash() throws IOException {
+        Path faulty = Files.createDirectory(directory.resolve("faulty"));
+        var arguments = new ArrayList<>(List.of("-proc:none", "-d", faulty.toString()));
+        for (String name : List.of("PackImage.java", "PackReader.java")) {
+            String source =
+                    Files.readString(
+                            ROOT.resolve(
+                                    "fuse-client/src/main/java/org/keelfs/client/pack/" + name));
+            String salted =
+                    source.replace("Sha256.begin();", "Sha256.begin(); sha256.update((byte) 1);");
+            arguments.add(Files.writeString(faulty.resolve(name), salted).toString());
+        }
+        assertEquals(
+                0,
+                ToolProvider.getSystemJavaCompiler()
+                        .run(null, null, null, arguments.toArray(String[]::new)));
+        keelfs("KEELFS_CLASSPATH=" + faulty + ":" + Cluster.classPath(ROOT), "put f wrong")
+                .orThrow();
+
+        assertRefused(1, "get wrong g", "wrong SHA-256");
+        try (var left = Files.list(directory)) {
+            assertEquals(
+                    List.of(),
+                    left.filter(each -> each.getFileName().toString().startsWith("g")).toList());
+        }
     }
 
     @Test
@@ -93,6 +161,10 @@ final class ChunkStoreCommandsTest {
         assertRefused(2, "coord --nodes a,b --parity xor", "needs 3 --nodes");
         assertRefused(2, "put f a --name b", "once");
         assertRefused(2, "get a", "--out");
+        for (String line : List.of(node(1), COORD)) {
+            assertRefused(
+                    2, keelfs("KEELFS_JVM_FLAGS=-Dkeelfs.installed=true", line), "give --dir DIR");
+        }
         try (var left = Files.list(directory)) {
             assertEquals(List.of(), left.toList());
         }
@@ -106,28 +178,41 @@ final class ChunkStoreCommandsTest {
         return "node --id n" + number + " --listen " + address(number);
     }
 
-    private static List<String> command(String line) {
+    /** The user may read everything, because a checkout may be private. */
+    private List<String> command(String variable, String line) {
+        String rights =
+                "setpriv --reuid=%1$d --regid=%1$d --clear-groups --securebits=+no_setuid_fixup --inh-caps=+dac_read_search --ambient-caps=+dac_read_search"
+                        .formatted(USER);
+        var words = new ArrayList<>(List.of(rights.split(" ")));
         // A process in the background of a shell inherits an ignored SIGINT.
-        var words =
-                new ArrayList<>(
-                        List.of(
-                                "env",
-                                "--default-signal=INT",
-                                "KEELFS_CLASSPATH=" + Cluster.classPath(ROOT),
-                                "JAVA_HOME=" + System.getProperty("java.home", ""),
-                                ROOT.resolve("scripts/keelfs").toString()));
+        words.addAll(
+                List.of(
+                        "env",
+                        "--default-signal=INT",
+                        "--unset=TMPDIR",
+                        "XDG_CONFIG_HOME=" + directory,
+                        "KEELFS_CLASSPATH=" + Cluster.classPath(ROOT),
+                        "JAVA_HOME=" + System.getProperty("java.home", "")));
+        if (!variable.isEmpty()) {
+            words.add(variable);
+        }
+        words.add(ROOT.resolve("scripts/keelfs").toString());
         words.addAll(List.of(line.split(" ")));
         return words;
     }
 
     private Shell.Result keelfs(String line) {
-        return Shell.run(directory, Map.of(), command(line), WAIT).named(line);
+        return keelfs("", line);
+    }
+
+    private Shell.Result keelfs(String variable, String line) {
+        return Shell.run(directory, Map.of(), command(variable, line), WAIT).named(line);
     }
 
     private void start(String name, String line) throws IOException {
         servers.put(
                 name,
-                new ProcessBuilder(command(line))
+                new ProcessBuilder(command("", line))
                         .directory(directory.toFile())
                         .redirectErrorStream(true)
                         .redirectOutput(directory.resolve(name + ".log").toFile())
@@ -161,7 +246,10 @@ final class ChunkStoreCommandsTest {
     }
 
     private void assertRefused(int code, String line, String words) {
-        Shell.Result result = keelfs(line);
+        assertRefused(code, keelfs(line), words);
+    }
+
+    private static void assertRefused(int code, Shell.Result result, String words) {
         assertEquals(code, result.exitCode(), result::toString);
         assertEquals(1, result.errors().lines().count(), result::toString);
         assertTrue(result.errors().contains(words), result::toString);

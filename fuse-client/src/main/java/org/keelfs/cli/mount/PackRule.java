@@ -1,4 +1,4 @@
-package org.keelfs.cli.pack;
+package org.keelfs.cli.mount;
 
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
@@ -21,14 +21,14 @@ import org.keelfs.model.ErasureCode;
  * @param dedup globs for the names of the files whose equal chunks are stored once
  * @param minSizeBytes a chunk with less data keeps its replicas
  */
-record PackRule(
+public record PackRule(
         String directory,
         long afterMs,
         String parity,
         boolean lz4,
         List<String> dedup,
         long minSizeBytes) {
-    PackRule {
+    public PackRule {
         var _ = ErasureCode.parse(parity);
         dedup = List.copyOf(dedup);
         dedup.forEach(PackRule::matcher);
@@ -47,18 +47,18 @@ record PackRule(
         }
     }
 
-    ErasureCode code() {
+    public ErasureCode code() {
         return ErasureCode.parse(parity);
     }
 
     /** Without an age every file is cold, whatever the clocks say. */
-    boolean isCold(Attributes file) {
+    public boolean isCold(Attributes file) {
         return afterMs == 0
                 || TimeUnit.NANOSECONDS.toMillis(file.ctimeNs())
                         <= System.currentTimeMillis() - afterMs;
     }
 
-    PackOptions optionsFor(String path) {
+    public PackOptions optionsFor(String path) {
         String name = path.substring(path.lastIndexOf('/') + 1);
         return new PackOptions(
                 code(),

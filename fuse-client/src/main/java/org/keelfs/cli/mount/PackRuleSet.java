@@ -1,4 +1,4 @@
-package org.keelfs.cli.pack;
+package org.keelfs.cli.mount;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -11,11 +11,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.mount.VolumeFiles;
-import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
+import org.keelfs.client.api.Call;
+import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.Xattrs;
@@ -25,19 +25,19 @@ import org.keelfs.namespace.Xattrs;
  *
  * @param all by directory, one for each at most
  */
-record PackRuleSet(List<PackRule> all) {
-    PackRuleSet {
+public record PackRuleSet(List<PackRule> all) {
+    public PackRuleSet {
         all = all.stream().sorted(Comparator.comparing(PackRule::directory)).toList();
     }
 
     /** A path with one slash in front of each name. The root is "/". */
-    static String normalize(String path) {
+    public static String normalize(String path) {
         return VolumeFiles.components(path).stream()
                 .map(Name::toString)
                 .collect(Collectors.joining("/", "/", ""));
     }
 
-    static PackRuleSet read(VolumeSession session) {
+    public static PackRuleSet read(VolumeSession session) {
         try {
             byte[] json =
                     session.fileSystem().getXattr(session.call(), InodeId.ROOT, Xattrs.PACK_RULES);
@@ -57,18 +57,23 @@ record PackRuleSet(List<PackRule> all) {
     }
 
     /** Stores these rules, durably. */
-    void write(VolumeSession session) {
+    public void write(VolumeSession session) {
         byte[] json = JsonOutput.lines().apply(all).getBytes(StandardCharsets.UTF_8);
         FsException.require(
                 json.length <= Xattrs.VALUE_BYTES_MAX,
                 Errno.E2BIG,
                 "the rules of a volume may take 64 KiB");
+        // The role counts, not the local user: the owner of a cluster need not be root.
+        Call call =
+                session.fileSystem().rights().isLimited()
+                        ? session.call()
+                        : session.call().as(Caller.ROOT);
         try {
             if (all.isEmpty()) {
-                session.fileSystem().removeXattr(session.call(), InodeId.ROOT, Xattrs.PACK_RULES);
+                session.fileSystem().removeXattr(call, InodeId.ROOT, Xattrs.PACK_RULES);
             } else {
                 session.fileSystem()
-                        .setXattr(session.call(), InodeId.ROOT, Xattrs.PACK_RULES, json, 0, false);
+                        .setXattr(call, InodeId.ROOT, Xattrs.PACK_RULES, json, 0, false);
             }
         } catch (FsException e) {
             throw e.errno() == Errno.EPERM
@@ -81,19 +86,19 @@ record PackRuleSet(List<PackRule> all) {
         session.fileSystem().fsyncDirectory(session.call(), InodeId.ROOT, 0, false);
     }
 
-    PackRuleSet without(String directory) {
+    public PackRuleSet without(String directory) {
         return new PackRuleSet(
                 all.stream().filter(rule -> !rule.directory().equals(directory)).toList());
     }
 
     /** The rule replaces an older one for its directory. */
-    PackRuleSet with(PackRule rule) {
+    public PackRuleSet with(PackRule rule) {
         return new PackRuleSet(
                 Stream.concat(without(rule.directory()).all.stream(), Stream.of(rule)).toList());
     }
 
     /** The nearest rule at or above a path, or null. */
-    @Nullable PackRule ruleFor(String path) {
+    public @Nullable PackRule ruleFor(String path) {
         return all.reversed().stream()
                 .filter(rule -> contains(rule.directory(), path))
                 .findFirst()
@@ -101,7 +106,7 @@ record PackRuleSet(List<PackRule> all) {
     }
 
     /** The rules that count for some file at or below a path. */
-    List<PackRule> rulesWithin(String path) {
+    public List<PackRule> rulesWithin(String path) {
         PackRule nearest = ruleFor(path);
         return all.stream()
                 .filter(rule -> rule.equals(nearest) || contains(path, rule.directory()))
@@ -109,7 +114,7 @@ record PackRuleSet(List<PackRule> all) {
     }
 
     /** The fewest trees with all files that have a rule, at or below a path. */
-    List<String> treesWithin(String path) {
+    public List<String> treesWithin(String path) {
         if (ruleFor(path) != null) {
             return List.of(path);
         }

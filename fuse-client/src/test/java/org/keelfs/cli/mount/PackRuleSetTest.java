@@ -1,4 +1,4 @@
-package org.keelfs.cli.pack;
+package org.keelfs.cli.mount;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
