@@ -35,6 +35,18 @@ public record Pins(
                 }
             }
         }
+        inodes.forEach(this::repeatOvertakingPin);
+    }
+
+    /** A file may have been opened and pinned again while its unpin was on its way. */
+    private void repeatOvertakingPin(InodeId inode) {
+        if (states.ifPresent(inode) instanceof FileState known && known.handles.isPinned()) {
+            try (FileState state = states.locked(inode)) {
+                if (state.handles.isPinned() && !state.handles.isGone()) {
+                    pin(state);
+                }
+            }
+        }
     }
 
     /** The inode does not exist any more. Drops its bytes, its state and its lease. */

@@ -3,6 +3,8 @@ package org.keelfs.client.inode;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
 import org.slf4j.Logger;
@@ -34,6 +36,10 @@ public final class UnlinkGrace {
     private final FileStates states;
     private final Pins pins;
     private final ArrayDeque<Kept> kept = new ArrayDeque<>();
+
+    /** Files whose pin may have reached the server behind their unpin. */
+    private final Queue<InodeId> overtaken = new ConcurrentLinkedQueue<>();
+
     private volatile long missedNs = System.nanoTime() - KEPT_NS;
 
     public UnlinkGrace(FileStates states, Pins pins) {
@@ -59,6 +65,17 @@ public final class UnlinkGrace {
         }
     }
 
+    /**
+     * A pin was sent without the file's lock, and is answered or given up. If the file was closed
+     * meanwhile, its unpin may have overtaken the pin, and is repeated. Takes no lock.
+     */
+    public void onPinSent(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        if (state == null || !state.handles.isPinned()) {
+            overtaken.add(inode);
+        }
+    }
+
     /** Closes the files whose time is over. Called about every second. Waits for the server. */
     public void closeDue() {
         closeUntil(System.nanoTime());
@@ -70,6 +87,9 @@ public final class UnlinkGrace {
     }
 
     private void closeUntil(long untilNs) {
+        while (overtaken.poll() instanceof InodeId inode) {
+            keepPinned(inode);
+        }
         List<InodeId> due = takeDue(untilNs);
         while (!due.isEmpty()) {
             List<InodeId> unpinned = new ArrayList<>();

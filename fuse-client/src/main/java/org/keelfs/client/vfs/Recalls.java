@@ -13,6 +13,7 @@ import org.keelfs.client.directory.DirectoryDelegation;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
 import org.keelfs.client.inode.OwnedFile;
+import org.keelfs.client.inode.UnlinkGrace;
 import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelNames;
 import org.keelfs.client.lease.RecallTarget;
@@ -45,6 +46,7 @@ final class Recalls implements RecallTarget {
     private final KernelNames kernelNames;
     private final WriteBacks writeBacks;
     private final DirectoryDelegation delegation;
+    private final UnlinkGrace kept;
 
     final LostFiles lostFiles;
 
@@ -55,8 +57,10 @@ final class Recalls implements RecallTarget {
             FileStates states,
             KernelNames kernelNames,
             WriteBacks writeBacks,
-            DirectoryDelegation delegation) {
+            DirectoryDelegation delegation,
+            UnlinkGrace kept) {
         this.writer = writer;
+        this.kept = kept;
         this.cache = cache;
         this.data = data;
         this.states = states;
@@ -263,8 +267,12 @@ final class Recalls implements RecallTarget {
         if (state == null || inode.isOld() || !state.handles.pinIfOpen()) {
             return;
         }
-        var _ = writer.submit(List.of(writer.issuePin(inode, true)));
-        state.handles.pinAcknowledged();
+        try {
+            var _ = writer.submit(List.of(writer.issuePin(inode, true)));
+            state.handles.pinAcknowledged();
+        } finally {
+            kept.onPinSent(inode);
+        }
     }
 
     @Override

@@ -102,6 +102,8 @@ final class UnlinkRenameOperations {
             CommandOutcome done = change.submit(commands);
             change.remove(name);
             onRemoved(done, victim, pinned);
+        } finally {
+            onSent(victim, pinned);
         }
     }
 
@@ -244,6 +246,12 @@ final class UnlinkRenameOperations {
         }
     }
 
+    private void onSent(@Nullable Attributes victim, boolean pinned) {
+        if (pinned && victim != null) {
+            kept.onPinSent(victim.inode());
+        }
+    }
+
     private boolean isPinned(InodeId inode) {
         if (states.ifPresent(inode) == null) {
             return false;
@@ -361,6 +369,8 @@ final class UnlinkRenameOperations {
             from.settled();
             noteRenamed(command, done, from, to);
             onRemoved(done, victim, pinned);
+        } finally {
+            onSent(victim, pinned);
         }
     }
 

@@ -172,7 +172,8 @@ public final class Vfs implements FileSystem {
         this.packed = new PackOperations(parts, sizes, this::in);
         this.permissions =
                 new InodePermissions(parts, session, this::in, kernelNames, delegation, kept);
-        this.recalls = new Recalls(writer, cache, data, states, kernelNames, sizes, delegation);
+        this.recalls =
+                new Recalls(writer, cache, data, states, kernelNames, sizes, delegation, kept);
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);

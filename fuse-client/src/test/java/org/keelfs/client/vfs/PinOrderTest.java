@@ -1,0 +1,134 @@
+package org.keelfs.client.vfs;
+
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import com.google.protobuf.MessageLite;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.meta.Replies;
+import org.keelfs.client.namespace.OneMountServer;
+import org.keelfs.model.Caller;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.PinCommand;
+import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcReply;
+import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.LookupRequest;
+import org.keelfs.wire.proto.MetadataProto.ReturnLeaseReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+
+/**
+ * A pin and an unpin of one file leave from different threads, so either may overtake the other.
+ */
+@Timeout(60)
+final class PinOrderTest {
+    private static final Name NAME = Name.of("f");
+    private static final Name OTHER = Name.of("other");
+    private static final Call CALL = OneMount.CALL;
+
+    private final OneMountServer server = new OneMountServer();
+
+    /** What happens while the next command of this kind is on its way. */
+    private final Map<PinCommand, Runnable> overtakers = new ConcurrentHashMap<>();
+
+    @AutoClose private final OneMount mount = new OneMount(this::call, OneMount.noBytes());
+    private final Vfs vfs = mount.vfs;
+    private final Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
+    private final InodeId inode = made.entry().attributes().inode();
+
+    private CompletableFuture<RpcReply> call(
+            RpcMethod method, MessageLite body, List<PayloadBuffer> payload, long timeoutMs) {
+        if (body instanceof SubmitRequest submit
+                && CommandCodec.decode(submit.getCommands(0)).command() instanceof PinCommand pin
+                && overtakers.remove(pin) instanceof Runnable overtaker) {
+            overtaker.run();
+        }
+        if (body instanceof LookupRequest) {
+            return Replies.of(server.lookup(InodeId.ROOT, OTHER).build());
+        }
+        return method == RpcMethod.RETURN_LEASE
+                ? Replies.of(ReturnLeaseReply.getDefaultInstance())
+                : server.call(method, body, payload, timeoutMs);
+    }
+
+    private void close() {
+        vfs.release(CALL, inode, made.opened().handle(), 0, false);
+    }
+
+    /** 101 is the generation of the server's first grant. */
+    private void recall() {
+        vfs.leaseReturns().onRecalls(Replies.recall(inode, 101));
+        await().until(
+                        () ->
+                                server.applied().stream()
+                                        .anyMatch(
+                                                each ->
+                                                        each.command()
+                                                                .equals(
+                                                                        new PinCommand(
+                                                                                inode, true))));
+    }
+
+    private void unlinkElsewhere() {
+        var _ =
+                server.apply(
+                        new IssuedCommand(
+                                Caller.ROOT, 5, new UnlinkCommand(InodeId.ROOT, NAME, false)));
+    }
+
+    private void awaitGone() {
+        await().until(
+                        () -> {
+                            vfs.sendSettled();
+                            return !server.knows(inode);
+                        });
+    }
+
+    @Test
+    void aCloseThatOvertakesThePinOfARecallLeavesNoPin() {
+        overtakers.put(new PinCommand(inode, true), this::close);
+        recall();
+        unlinkElsewhere();
+        awaitGone();
+    }
+
+    @Test
+    void anUnlinkThatOvertakesTheUnpinOfAnEarlierCloseKeepsTheOpenFile() {
+        vfs.link(CALL, inode, InodeId.ROOT, OTHER);
+        vfs.unlink(CALL, InodeId.ROOT, OTHER);
+        vfs.link(CALL, inode, InodeId.ROOT, OTHER);
+        overtakers.put(
+                new PinCommand(inode, false),
+                () -> {
+                    var _ = vfs.open(CALL, inode, OpenFlags.READ_ONLY);
+                    vfs.unlink(CALL, InodeId.ROOT, OTHER);
+                });
+        close();
+        unlinkElsewhere();
+        assertTrue(server.knows(inode), "open");
+        assertEquals(0, server.attributes(inode).linkCount());
+    }
+
+    @Test
+    void aCloseThatOvertakesThePinOfAnUnlinkLeavesNoPin() {
+        vfs.link(CALL, inode, InodeId.ROOT, OTHER);
+        overtakers.put(new PinCommand(inode, true), this::close);
+        vfs.unlink(CALL, InodeId.ROOT, OTHER);
+        unlinkElsewhere();
+        awaitGone();
+    }
+}
