@@ -75,6 +75,7 @@ public final class Healer {
 
     private Set<NodeId> leaving = Set.of();
     private Set<NodeId> living = Set.of();
+    private Set<NodeId> targets = Set.of();
     private HealingRound round = new HealingRound();
     private long dueNs;
     private long reviewNs;
@@ -281,7 +282,11 @@ public final class Healer {
 
     private void lookAtNodes(long nowNs) {
         Set<NodeId> nowLiving = nodes.living(nowNs);
-        if (!nowLiving.equals(living)) {
+        Set<NodeId> nowTargets = nodes.targets(nowNs);
+        // A node that has room again makes moves possible, as one that comes does.
+        boolean hasNewTarget = !targets.containsAll(nowTargets);
+        targets = nowTargets;
+        if (hasNewTarget || !nowLiving.equals(living)) {
             living = nowLiving;
             round.onNodesChanged();
             packs.onNodesChanged();

@@ -48,7 +48,7 @@ final class HealingRound {
     /** Pause while no move is possible. A node that comes ends it. */
     private static final long STUCK_NS = 10_000_000_000L;
 
-    /** Pause when nothing has to move. A node that comes or leaves ends it. */
+    /** Pause when nothing has to move. A node that comes, leaves or has room again ends it. */
     private static final long IDLE_NS = 600_000_000_000L;
 
     private final TreeSet<PendingMove> wishes =

@@ -410,6 +410,14 @@ public final class NodeTable {
         nodes.values().forEach(node -> node.missed.onCompared(_ -> true, beganNs));
     }
 
+    /** The {@link #candidates} that are alive and have room. */
+    public Set<NodeId> targets(long nowNs) {
+        return candidates(nowNs).stream()
+                .filter(node -> node.alive() && node.hasRoom())
+                .map(Candidate::node)
+                .collect(Collectors.toUnmodifiableSet());
+    }
+
     /** Nodes that are alive. */
     public Set<NodeId> living(long nowNs) {
         return nodes.keySet().stream()
