@@ -61,6 +61,12 @@ public final class Chaos implements Callable<Integer> {
     int metadata = 1;
 
     @Option(
+            names = "--all",
+            description =
+                    "all features together: 3 metadata servers, two people in a private volume, quotas, snapshot schedules, a shared block device, relayed writes and QUIC. Also checks the growth of processes, the audit log, and that all space comes back. Needs root and 8 GiB of memory")
+    boolean all;
+
+    @Option(
             names = "--faults",
             paramLabel = "NAME",
             split = ",",
@@ -98,11 +104,14 @@ public final class Chaos implements Callable<Integer> {
 
     @Override
     public Integer call() {
+        if (all) {
+            metadata = Math.max(metadata, 3);
+        }
         for (ChaosFault fault : named) {
             if (!faults().contains(fault)) {
                 System.err.printf(
-                        "chaos: the fault '%s' needs --metadata 3 (see scripts/chaos --help)%n",
-                        fault.label());
+                        "chaos: the fault '%s' needs %s (see scripts/chaos --help)%n",
+                        fault.label(), fault.needsNamespaces() ? "--metadata 3" : "--all");
                 return CommandLine.ExitCode.USAGE;
             }
         }
@@ -115,17 +124,24 @@ public final class Chaos implements Callable<Integer> {
         }
     }
 
-    /** All faults that are possible with this number of metadata servers. */
+    /** All faults that are possible with these options. */
     List<ChaosFault> faults() {
         return Stream.of(ChaosFault.values())
-                .filter(fault -> metadata > 1 || !fault.needsFailover())
+                .filter(fault -> metadata > 1 || !fault.needsNamespaces())
+                .filter(fault -> all || fault != ChaosFault.FILL)
                 .toList();
+    }
+
+    /** The factor for pauses and heartbeats. With all features, 14 JVMs share the cores. */
+    int slowdown() {
+        return all ? 3 : 1;
     }
 
     /** The command that repeats the faults of this run. */
     String commandLine() {
         String faults = named.stream().map(ChaosFault::label).collect(Collectors.joining(","));
         return "scripts/chaos --minutes %d --seed %d".formatted(minutes, seed)
+                + (all ? " --all" : "")
                 + (metadata == 1 ? "" : " --metadata " + metadata)
                 + (faults.isEmpty() ? "" : " --faults " + faults);
     }

@@ -7,8 +7,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -29,6 +31,9 @@ final class ChaosCluster {
     static final List<String> NODES = List.of("node1", "node2", "node3", "node4", "node5");
     static final int RACKS = 3;
     static final int MOUNTS = 2;
+
+    /** The number of the mount that has cached nothing, for the last check. */
+    static final int FRESH_MOUNT = MOUNTS + 1;
 
     /** The cluster is healed in some ten seconds. The rest is for a busy host. */
     static final Duration STEP_TIMEOUT = Duration.ofSeconds(300);
@@ -53,21 +58,30 @@ final class ChaosCluster {
 
     private int failovers;
 
+    /** Whether replicas may lack the latest writes when the next fault begins. */
+    private boolean mayLag;
+
+    /** Nodes that have ended at a full disk. */
+    private final Set<String> overfilled = new HashSet<>();
+
     ChaosCluster(Cluster cluster, ChaosWorkers workers) {
         this.cluster = cluster;
         this.workers = workers;
     }
 
-    /** Nodes count as silent after 0.9 s, and as lost after 3 s. */
-    static Cluster.Builder builder(int servers) {
+    /**
+     * Nodes count as silent after three heartbeats, and as lost after ten. A heartbeat takes 0.3 s
+     * times the slowdown.
+     */
+    static Cluster.Builder builder(int servers, int slowdown) {
         Cluster.Builder builder = Cluster.builder().metadata(servers);
         return (servers > 1 ? builder.separateServers() : builder)
                 .nodes(NODES.size())
                 .racks(RACKS)
                 .mounts(MOUNTS)
                 .optimized()
-                .setting("heartbeat", "300ms")
-                .setting("heal-after", "3s");
+                .setting("heartbeat", 300 * slowdown + "ms")
+                .setting("heal-after", 3 * slowdown + "s");
     }
 
     /** The nodes of a rack, counted from 0. {@code up} deals the nodes to the racks in turn. */
@@ -76,6 +90,14 @@ final class ChaosCluster {
                 .filter(i -> i % RACKS == index)
                 .mapToObj(NODES::get)
                 .toList();
+    }
+
+    /**
+     * With all features, some replica is nearly always being compared. Faults then do not wait for
+     * that: each write is on a majority.
+     */
+    void setMayLag(boolean mayLag) {
+        this.mayLag = mayLag;
     }
 
     /** Prints an event. */
@@ -168,9 +190,52 @@ final class ChaosCluster {
         cluster.resume(running(part));
     }
 
+    void cutOff(String node, Duration time) {
+        cluster.servers().setCutOff(running(node), true);
+        runFor(time);
+        cluster.servers().setCutOff(running(node), false);
+    }
+
+    /**
+     * Leaves so little room on a node's disk. A node ends if a write fails before it has noticed
+     * that its reserve is gone. This method then starts the node, as systemd would.
+     */
+    void fill(String node, int freeMib, Duration time) {
+        var disks = new ChaosDisks(cluster);
+        disks.fill(running(node), freeMib);
+        runFor(time.dividedBy(2));
+        startIfEnded(node, freeMib);
+        runFor(time.dividedBy(2));
+        disks.enlarge(node);
+        runFor(Duration.ofSeconds(2));
+        startIfEnded(node, freeMib);
+    }
+
+    private void startIfEnded(String node, int freeMib) {
+        if (freeMib == ChaosDisks.FULL_MIB && cluster.pid(node).isEmpty()) {
+            note(node + " has ended at its full disk, and is started again");
+            overfilled.add(node);
+            cluster.startServer(node);
+        }
+    }
+
+    /** Whether a fault explains this line of a part's log. */
+    boolean explains(String part, String line) {
+        return overfilled.contains(part) && line.contains("No space left on device");
+    }
+
     /** Starts a killed node with an empty disk, and waits until its old store is forgotten. */
     void startEmpty(String node, int oldId) throws IOException {
-        ChaosRun.remove(cluster.data(node));
+        // The directory may be a mount point.
+        var empty =
+                List.of(
+                        "find",
+                        cluster.data(node).toString(),
+                        "-xdev",
+                        "-mindepth",
+                        "1",
+                        "-delete");
+        Shell.run(Path.of("/"), Map.of(), empty, STEP_TIMEOUT).orThrow();
         Path config = cluster.config(node);
         String others = Files.readString(config).replaceAll("(?m)^new-store:.*\n", "");
         Files.writeString(config, others + "new-store: " + oldId + "\n");
@@ -182,7 +247,8 @@ final class ChaosCluster {
                         status -> status.nodes().stream().noneMatch(each -> each.id() == oldId));
     }
 
-    private String running(String part) {
+    /** Returns the name of a part, and fails if its process has ended. */
+    String running(String part) {
         if (cluster.pid(part).isEmpty()) {
             String last = cluster.log(part).lines().reduce("", (_, line) -> line);
             throw new AssertionError(part + " has ended by itself: " + last);
@@ -221,10 +287,7 @@ final class ChaosCluster {
     }
 
     private Shell.Result tryAdmin(String... arguments) {
-        var all = new ArrayList<>(List.of(arguments));
-        all.addAll(List.of("--dir", cluster.directory().toString()));
-        return cluster.script("keelfs", all, STEP_TIMEOUT)
-                .named("keelfs " + String.join(" ", arguments));
+        return new ChaosCommands(cluster, Map.of()).run(List.of(arguments));
     }
 
     /** A replica may have missed the last writes. Any other finding of fsck shows a bug. */
@@ -277,7 +340,7 @@ final class ChaosCluster {
         return status.packs().unreadable() == 0
                 && (expectedUp < PackWorkload.FRAGMENTS
                         ? status.missing().isEmpty()
-                        : status.replicated()
+                        : (mayLag ? status.missing().isEmpty() : status.replicated())
                                 && status.packs().degraded() + status.packs().crowded() == 0);
     }
 
@@ -287,7 +350,7 @@ final class ChaosCluster {
     }
 
     /** Returns the first status that meets the condition. A failed workload ends the wait. */
-    private ClusterReport await(String problem, Predicate<ClusterReport> condition) {
+    ClusterReport await(String problem, Predicate<ClusterReport> condition) {
         var last = new AtomicReference<>(new Shell.Result("keelfs status", 0, "", ""));
         try {
             Cluster.await(

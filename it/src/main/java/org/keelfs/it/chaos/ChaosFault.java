@@ -131,6 +131,24 @@ enum ChaosFault {
         void inject(ChaosCluster cluster, Choice choice) {
             cluster.cutOffLeader(absence(choice));
         }
+    },
+
+    CUT("a node is cut off for up to 20 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            int seconds = 1 + choice.random().nextInt(20);
+            cluster.note("%s is cut off for %d s".formatted(choice.node(), seconds));
+            cluster.cutOff(choice.node(), Duration.ofSeconds(seconds));
+        }
+    },
+
+    FILL("the disk of a node is full for 20 s, with or without its reserve") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            int freeMib = choice.random().nextBoolean() ? ChaosDisks.FULL_MIB : 200;
+            cluster.note("the disk of %s has %d MiB left".formatted(choice.node(), freeMib));
+            cluster.fill(choice.node(), freeMib, Duration.ofSeconds(20));
+        }
     };
 
     /**
@@ -158,9 +176,9 @@ enum ChaosFault {
         return help;
     }
 
-    /** Whether the fault needs several metadata servers. */
-    boolean needsFailover() {
-        return this == FAILOVER || this == FREEZE || this == ISOLATE;
+    /** Whether the fault needs several metadata servers, which come with network namespaces. */
+    boolean needsNamespaces() {
+        return this == FAILOVER || this == FREEZE || this == ISOLATE || this == CUT;
     }
 
     /** How long the old leader stays away after the failover. */

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.Semaphore;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
@@ -28,10 +29,13 @@ final class ChaosRun {
 
     private final Chaos options;
     private final Path directory;
-    private final FilesWorkload files;
-    private final PackWorkload packer = new PackWorkload();
-    private final SnapshotWorkload snapshots;
-    private final List<ChaosWorkload> workloads;
+    private final Cluster cluster;
+    private final ChaosCluster steps;
+
+    /** Null without {@code --all}. */
+    private final @Nullable AllFeatures features;
+
+    private final List<ChaosJob> jobs = new ArrayList<>();
     private final ChaosWorkers workers = new ChaosWorkers();
     private final Thread main = Thread.currentThread();
     private final Semaphore cleanedUp = new Semaphore(0);
@@ -45,39 +49,29 @@ final class ChaosRun {
         this.options = options;
         // The processes of the cluster are found by the real paths of their configuration files.
         this.directory = Files.createTempDirectory("keelfs-chaos.").toRealPath();
-        this.files = new FilesWorkload(directory);
-        this.snapshots = new SnapshotWorkload(directory);
-        this.workloads =
-                List.of(
-                        files,
-                        new FioWorkload(),
-                        new GitWorkload(),
-                        new SqliteWorkload(),
-                        new LogWorkload(),
-                        packer,
-                        snapshots);
+        this.cluster =
+                ChaosCluster.builder(options.metadata, options.slowdown())
+                        .beforeExit(this::onSignal)
+                        .prepare(directory.resolve("run"));
+        this.steps = new ChaosCluster(cluster, workers);
+        this.features = options.all ? new AllFeatures(cluster, steps) : null;
     }
 
     /** Returns whether nothing was lost and no call failed. */
     boolean run() {
-        Cluster cluster =
-                ChaosCluster.builder(options.metadata)
-                        .beforeExit(this::onSignal)
-                        .prepare(directory.resolve("run"));
-        var steps = new ChaosCluster(cluster, workers);
         var failures = new ArrayList<String>();
         String summary = "";
         try {
-            startWorkloads(cluster);
-            int faults = injectFaults(steps);
-            check(cluster, steps);
-            summary = summary(faults, steps.failovers());
+            startWorkloads();
+            int faults = injectFaults();
+            String checked = check();
+            summary = summary(faults) + checked;
         } catch (IOException | InterruptedException | RuntimeException | Error e) {
             failures.add(steps.timed("FAILED: " + describe(e)));
         }
         try {
             try {
-                stop(cluster);
+                stop(options.keep && !failures.isEmpty());
             } catch (InterruptedException | RuntimeException | AssertionError e) {
                 failures.add(steps.timed("FAILED: " + describe(e)));
             }
@@ -88,27 +82,42 @@ final class ChaosRun {
         return failures.isEmpty();
     }
 
-    private void startWorkloads(Cluster cluster) throws IOException {
-        cluster.up();
-        for (ChaosWorkload workload : workloads) {
-            var worker = new ChaosWorker(cluster, workload, 1, options.seed);
+    private void startWorkloads() throws IOException {
+        Stream.of(
+                        new FilesWorkload(directory),
+                        new FioWorkload(),
+                        new GitWorkload(),
+                        new SqliteWorkload(),
+                        new LogWorkload(),
+                        new PackWorkload(Duration.ofSeconds(8)),
+                        new SnapshotWorkload(directory))
+                .forEach(workload -> jobs.add(new ChaosJob(workload, ChaosVolume.main(cluster))));
+        if (features == null) {
+            cluster.up();
+        } else {
+            jobs.addAll(features.start(directory));
+        }
+        for (ChaosJob job : jobs) {
+            var worker = new ChaosWorker(cluster, job, 1, options.seed);
             worker.call("mkdir", "-p", worker.path(""));
-            workload.prepare(worker);
+            job.workload().prepare(worker);
         }
         for (int mount = 1; mount <= ChaosCluster.MOUNTS; mount++) {
-            for (ChaosWorkload workload : workloads) {
-                workers.start(workload, new ChaosWorker(cluster, workload, mount, options.seed));
+            for (ChaosJob job : jobs) {
+                Duration pause = job.workload().pause().multipliedBy(options.slowdown());
+                workers.start(job, new ChaosWorker(cluster, job, mount, options.seed), pause);
             }
         }
     }
 
     /** Each fault comes once in a round, in another order each time. Returns their number. */
-    private int injectFaults(ChaosCluster steps) throws IOException {
+    private int injectFaults() throws IOException {
         var random = new Random(options.seed);
         var round = new ArrayList<>(options.named.isEmpty() ? options.faults() : options.named);
         var nodes = new ArrayList<>(ChaosCluster.NODES);
         long endNs = System.nanoTime() + Duration.ofMinutes(options.minutes).toNanos();
         int count = 0;
+        steps.setMayLag(options.all);
         while (count < options.named.size() || System.nanoTime() - endNs < 0) {
             if (count % round.size() == 0) {
                 Collections.shuffle(round, random);
@@ -117,32 +126,49 @@ final class ChaosRun {
             var choice = new ChaosFault.Choice(nodes.get(0), nodes.get(1), random);
             round.get(count++ % round.size()).inject(steps, choice);
             steps.awaitHealed();
+            if (features != null) {
+                features.measureIfDue();
+            }
         }
         return count;
     }
 
-    private void check(Cluster cluster, ChaosCluster steps)
-            throws IOException, InterruptedException {
+    /** Returns lines for the summary. */
+    private String check() throws IOException, InterruptedException {
+        steps.note("the faults end");
         workers.stop();
+        steps.setMayLag(false);
         steps.awaitHealed();
         steps.checkWithFsck();
         steps.note("all files are checked through a fresh mount");
-        int fresh = ChaosCluster.MOUNTS + 1;
-        var more = List.of("--dir", cluster.directory().toString(), "--mounts", "" + fresh);
+        var more =
+                List.of(
+                        "--dir",
+                        cluster.directory().toString(),
+                        "--mounts",
+                        "" + ChaosCluster.FRESH_MOUNT);
         cluster.script("up", more, ChaosCluster.STEP_TIMEOUT).named("scripts/up").orThrow();
-        for (ChaosWorkload workload : workloads) {
-            var worker = new ChaosWorker(cluster, workload, fresh, options.seed);
-            workload.check(worker, workers.rounds(workload));
+        if (features != null) {
+            features.startFreshMount();
         }
-        // The snapshots are deleted now.
+        for (ChaosJob job : jobs) {
+            var worker = new ChaosWorker(cluster, job, ChaosCluster.FRESH_MOUNT, options.seed);
+            job.workload().check(worker, workers.rounds(job));
+        }
+        // The snapshots of the workload are deleted now.
         steps.checkWithFsck();
+        String text = features == null ? "" : features.check();
         if (options.metadata > 1) {
             cluster.servers().assertEqualTables();
+            text +=
+                    "All metadata servers have equal tables after %s.\n"
+                            .formatted(Plural.of(steps.failovers(), "failover"));
         }
         checkLogs(cluster.directory().resolve("log"));
+        return text;
     }
 
-    private static void checkLogs(Path logs) throws IOException {
+    private void checkLogs(Path logs) throws IOException {
         var errors = new ArrayList<String>();
         try (Stream<Path> all = Files.list(logs)) {
             for (Path log : all.sorted().toList()) {
@@ -155,6 +181,7 @@ final class ChaosRun {
                                     line ->
                                             line.contains(" ERROR ")
                                                     || line.contains("AssertionError"))
+                            .filter(line -> !steps.explains(name.replace(".log", ""), line))
                             .limit(LOGGED_ERRORS_MAX)
                             .forEach(line -> errors.add(name + ": " + line));
                 }
@@ -167,29 +194,17 @@ final class ChaosRun {
         }
     }
 
-    private String summary(int faults, int failovers) throws IOException {
-        var text = new StringBuilder();
-        text.append(
-                String.format(
-                        Locale.ROOT,
-                        "Nothing is lost after %d faults: %s, and the longest call took %.1f s.\n",
-                        faults,
-                        files.figures(),
-                        workers.longestCall().toMillis() / 1e3));
-        for (ChaosWorkload workload : workloads) {
-            if (workload.equals(packer)) {
-                text.append(packer.figures());
-            } else if (workload.equals(snapshots)) {
-                text.append(snapshots.figures());
-            } else if (!workload.equals(files)) {
-                int rounds = workers.rounds(workload).stream().mapToInt(Integer::intValue).sum();
-                text.append("%s has checked itself %d times.\n".formatted(workload.name(), rounds));
-            }
-        }
-        if (options.metadata > 1) {
-            text.append(
-                    "All metadata servers have equal tables after %s.\n"
-                            .formatted(Plural.of(failovers, "failover")));
+    private String summary(int faults) throws IOException {
+        var text =
+                new StringBuilder(
+                        String.format(
+                                Locale.ROOT,
+                                "Nothing is lost after %d faults. The longest call took %.1f s.\n",
+                                faults,
+                                workers.longestCall().toMillis() / 1e3));
+        for (ChaosJob job : jobs) {
+            int rounds = workers.rounds(job).stream().mapToInt(Integer::intValue).sum();
+            text.append("  %s %s\n".formatted(job.name(), job.workload().figures(rounds)));
         }
         return text.toString();
     }
@@ -213,23 +228,27 @@ final class ChaosRun {
         cleanedUp.acquireUninterruptibly();
     }
 
-    private void stop(Cluster cluster) throws InterruptedException {
+    private void stop(boolean keepStores) throws InterruptedException {
         synchronized (this) {
             cleaningUp = true;
             boolean _ = Thread.interrupted();
         }
-        try (cluster) {
+        try (cluster;
+                features) {
             workers.abort();
             // A paused server would hold up the mounts, which stop first.
             if (Files.isDirectory(cluster.directory().resolve("conf"))) {
                 cluster.parts().stream()
                         .filter(part -> cluster.pid(part).isPresent())
-                        .forEach(part -> resume(cluster, part));
+                        .forEach(this::resume);
+            }
+            if (features != null && keepStores) {
+                new ChaosDisks(cluster).keep();
             }
         }
     }
 
-    private static void resume(Cluster cluster, String part) {
+    private void resume(String part) {
         try {
             cluster.resume(part);
         } catch (AssertionError _) {
@@ -257,7 +276,7 @@ final class ChaosRun {
     }
 
     /** Removes a tree, but nothing inside of a mount that is left in it. */
-    static void remove(Path tree) {
+    private static void remove(Path tree) {
         var command = List.of("rm", "-rf", "--one-file-system", "--", tree.toString());
         Shell.run(Path.of("/"), Map.of(), command, ChaosCluster.STEP_TIMEOUT).orThrow();
     }

@@ -2,11 +2,9 @@ package org.keelfs.it.chaos;
 
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.TreeMap;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
 
@@ -18,14 +16,14 @@ import org.keelfs.it.cluster.Shell;
  */
 final class ChaosWorker {
     private final Cluster cluster;
-    private final ChaosWorkload workload;
+    private final ChaosJob job;
     private final int mount;
     private final Random random;
     private volatile long longestNs;
 
-    ChaosWorker(Cluster cluster, ChaosWorkload workload, int mount, long seed) {
+    ChaosWorker(Cluster cluster, ChaosJob job, int mount, long seed) {
         this.cluster = cluster;
-        this.workload = workload;
+        this.job = job;
         this.mount = mount;
         this.random = new Random(seed + mount);
     }
@@ -50,7 +48,11 @@ final class ChaosWorker {
     }
 
     private String path(int number, String name) {
-        return cluster.mount(number).resolve(workload.directory()).resolve(name).toString();
+        return job.volume()
+                .mount(number)
+                .resolve(job.workload().directory())
+                .resolve(name)
+                .toString();
     }
 
     /** Runs a command that must succeed, and returns its output. */
@@ -81,22 +83,14 @@ final class ChaosWorker {
         return result.named(String.join(" ", command));
     }
 
-    /**
-     * Runs {@code keelfs} on this cluster. A killed command leaves its temporary files in the run's
-     * directory.
-     */
+    /** Runs {@code keelfs} as the owner of the volume, or as the administrator. */
     Shell.Result keelfs(List<String> arguments) {
-        var command =
-                new ArrayList<>(List.of(System.getProperty("keelfs.root") + "/scripts/keelfs"));
-        command.addAll(arguments);
-        command.addAll(List.of("--dir", cluster.directory().toString()));
-        var environment = new TreeMap<>(cluster.environment());
-        environment.merge(
-                "KEELFS_JVM_FLAGS",
-                " -Djava.io.tmpdir=" + cluster.directory().getParent(),
-                String::concat);
-        return Shell.run(Path.of("/"), environment, command, ChaosCluster.STEP_TIMEOUT)
-                .named("keelfs " + String.join(" ", arguments));
+        return new ChaosCommands(cluster, job.volume().login()).run(arguments);
+    }
+
+    /** The name of the volume. */
+    String volume() {
+        return job.volume().name();
     }
 
     /** The time of the slowest command so far. Any thread may ask. */
@@ -111,6 +105,6 @@ final class ChaosWorker {
 
     @Override
     public String toString() {
-        return workload.name() + " on mount" + mount;
+        return job.name() + " on mount" + mount;
     }
 }

@@ -17,22 +17,21 @@ final class ChaosWorkers {
     /** A call on a mount ends within 60 s. */
     static final Duration CALL_TIMEOUT = Duration.ofSeconds(90);
 
-    private record Running(
-            ChaosWorkload workload, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
+    private record Running(ChaosJob job, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
 
     private final List<Running> all = new ArrayList<>();
     private final CountDownLatch stop = new CountDownLatch(1);
     private final CompletableFuture<Throwable> firstFailure = new CompletableFuture<>();
 
     /** Starts a thread that does one round, and more until {@link #stop()}. */
-    void start(ChaosWorkload workload, ChaosWorker worker) {
+    void start(ChaosJob job, ChaosWorker worker, Duration pause) {
         var rounds = new AtomicInteger();
         Runnable repeat =
                 () -> {
                     try {
                         do {
-                            workload.round(worker, rounds.incrementAndGet());
-                        } while (!stop.await(workload.pause().toMillis(), TimeUnit.MILLISECONDS));
+                            job.workload().round(worker, rounds.incrementAndGet());
+                        } while (!stop.await(pause.toMillis(), TimeUnit.MILLISECONDS));
                     } catch (AssertionError e) {
                         firstFailure.complete(e);
                     } catch (IOException | InterruptedException | RuntimeException | Error e) {
@@ -40,7 +39,7 @@ final class ChaosWorkers {
                     }
                 };
         Thread thread = Thread.ofPlatform().name(worker.toString()).start(repeat);
-        all.add(new Running(workload, worker, rounds, thread));
+        all.add(new Running(job, worker, rounds, thread));
     }
 
     /** Waits for this time. Throws as soon as a workload has failed. */
@@ -77,9 +76,9 @@ final class ChaosWorkers {
     }
 
     /** The number of rounds of a workload on each mount. */
-    List<Integer> rounds(ChaosWorkload workload) {
+    List<Integer> rounds(ChaosJob job) {
         return all.stream()
-                .filter(each -> each.workload().equals(workload))
+                .filter(each -> each.job().equals(job))
                 .map(each -> each.rounds().get())
                 .toList();
     }

@@ -39,4 +39,13 @@ interface ChaosWorkload {
      * @param rounds the number of rounds of each mount, at least 1
      */
     void check(ChaosWorker fresh, List<Integer> rounds) throws IOException;
+
+    /**
+     * What the workload has done, to follow its name in the summary.
+     *
+     * @param rounds of all mounts together
+     */
+    default String figures(int rounds) throws IOException {
+        return "has checked itself %d times".formatted(rounds);
+    }
 }

@@ -51,7 +51,7 @@ final class FilesWorkload implements ChaosWorkload {
 
     @Override
     public void prepare(ChaosWorker worker) throws IOException {
-        Files.createDirectory(copies);
+        Files.createDirectories(copies);
     }
 
     @Override
@@ -124,10 +124,10 @@ final class FilesWorkload implements ChaosWorkload {
         fresh.expect("", "diff", "--recursive", "--brief", copies.toString(), fresh.path(""));
     }
 
-    /** The figures of this workload, as the middle of the summary. */
-    String figures() throws IOException {
+    @Override
+    public String figures(int rounds) throws IOException {
         try (Stream<Path> files = Files.list(copies)) {
-            return "%d files are the same. %d MiB were written and synced, %d times a file was compared"
+            return "has %d equal files, after %d MiB that were written and synced, and %d comparisons"
                     .formatted(files.count(), writtenBytes.get() >> 20, comparisons.get());
         }
     }

@@ -15,8 +15,8 @@ import org.keelfs.it.cluster.Shell;
  */
 final class PackWorkload implements ChaosWorkload {
     /** The code 2+2 survives the loss of a rack, and leaves a node free for a rebuild. */
-    private static final List<String> RUN =
-            List.of("pack run / --parity 2+2 --lz4 --min-size 64K --json --dedup".split(" "));
+    private static final String RULE =
+            "pack rule / --after 0s --parity 2+2 --lz4 --min-size 64K --dedup --volume ";
 
     /** Nodes that a whole pack needs. */
     static final int FRAGMENTS = 4;
@@ -25,16 +25,26 @@ final class PackWorkload implements ChaosWorkload {
             List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.UNREACHABLE);
 
     private final AtomicLong packedChunks = new AtomicLong();
+    private final Duration pause;
+
+    /** Each run starts a JVM, so the pause after it takes seconds. */
+    PackWorkload(Duration pause) {
+        this.pause = pause;
+    }
 
     @Override
     public String name() {
         return "packer";
     }
 
-    /** Each run starts a JVM. */
     @Override
     public Duration pause() {
-        return Duration.ofSeconds(8);
+        return pause;
+    }
+
+    @Override
+    public void prepare(ChaosWorker worker) {
+        worker.keelfs(List.of((RULE + worker.volume()).split(" "))).orThrow();
     }
 
     @Override
@@ -42,7 +52,8 @@ final class PackWorkload implements ChaosWorkload {
         if (worker.mount() != 1) {
             return;
         }
-        Shell.Result result = worker.keelfs(RUN);
+        Shell.Result result =
+                worker.keelfs(List.of("pack", "run", "--json", "--volume", worker.volume()));
         if (!ALLOWED.contains(result.exitCode())) {
             throw worker.failure(result.toString());
         }
@@ -55,8 +66,8 @@ final class PackWorkload implements ChaosWorkload {
         // The other workloads read the packs, and fsck has checked their fragments.
     }
 
-    /** A line of the summary. */
-    String figures() {
-        return "The packer has packed %s.\n".formatted(Plural.of(packedChunks.get(), "chunk"));
+    @Override
+    public String figures(int rounds) {
+        return "has packed " + Plural.of(packedChunks.get(), "chunk");
     }
 }

@@ -19,6 +19,8 @@ final class SnapshotWorkload implements ChaosWorkload {
     /** One of these goes for each new one. Its rows are dropped, or move to the older one. */
     private static final int KEPT_MAX = 2;
 
+    private static final String PREFIX = "round";
+
     private static final List<Integer> ALLOWED =
             List.of(ExitCode.OK, ExitCode.FAILURE, ExitCode.IN_USE, ExitCode.UNREACHABLE);
 
@@ -99,7 +101,7 @@ final class SnapshotWorkload implements ChaosWorkload {
 
     /** The other mount reads the new snapshot, after a later change. */
     private Shell.Result take(ChaosWorker worker, int round) {
-        String name = "round" + round;
+        String name = PREFIX + round;
         mark(worker, Integer.toString(round));
         Shell.Result result = worker.keelfs(List.of("snapshot", "create", name));
         mark(worker, "later");
@@ -128,8 +130,12 @@ final class SnapshotWorkload implements ChaosWorkload {
         return "../.snapshots/" + name;
     }
 
+    /** The snapshots of this workload. A schedule may have others. */
     private static List<String> names(ChaosWorker worker) {
-        return worker.call("ls", worker.path(inSnapshots(""))).lines().toList();
+        return worker.call("ls", worker.path(inSnapshots("")))
+                .lines()
+                .filter(name -> name.startsWith(PREFIX))
+                .toList();
     }
 
     private String checksums(ChaosWorker worker, String snapshot, int round) {
@@ -147,23 +153,22 @@ final class SnapshotWorkload implements ChaosWorkload {
         }
     }
 
-    /** Also deletes all snapshots. */
+    /** Also deletes its snapshots. */
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
         kept.keySet().forEach(name -> compare(fresh, name));
         names(fresh).forEach(name -> fresh.keelfs(List.of("snapshot", "delete", name)).orThrow());
         Cluster.await(
                 ChaosCluster.STEP_TIMEOUT,
-                "the end of the deletion of all snapshots",
+                "the end of the deletion of the snapshots",
                 () ->
-                        fresh.keelfs(List.of("snapshot", "list", "--json"))
+                        !fresh.keelfs(List.of("snapshot", "list", "--json"))
                                 .orThrow()
-                                .matches("\\s*\\[\\s*]\\s*"));
+                                .contains('"' + PREFIX));
     }
 
-    /** A line of the summary. */
-    String figures() {
-        return "The run has taken, checked and deleted %s.\n"
-                .formatted(Plural.of(takenCount, "snapshot"));
+    @Override
+    public String figures(int rounds) {
+        return "has taken, checked and deleted " + Plural.of(takenCount, "snapshot");
     }
 }

@@ -136,7 +136,9 @@ public final class Cluster implements AutoCloseable {
             return this;
         }
 
-        /** Each metadata server gets a network namespace, so it can be cut off. Needs root. */
+        /**
+         * Each metadata server and node gets a network namespace, so it can be cut off. Needs root.
+         */
         public Builder separateServers() {
             separate = true;
             return this;

@@ -72,8 +72,8 @@ public final class HostNamespaces implements AutoCloseable {
         return "198.19." + number + "." + host;
     }
 
-    /** Connects the processes outside of the namespaces to the switch. Returns their address. */
-    String connectOutside() {
+    /** Connects the processes outside of the namespaces to the switch. */
+    void connectOutside() {
         run("""
                         ip link add $link type veth peer name outside netns $room
                         ip -n $room link set dev outside master switch up
@@ -84,7 +84,6 @@ public final class HostNamespaces implements AutoCloseable {
                         .replace("$room", PREFIX + number)
                         .replace("$address", addressOf(OUTSIDE)))
                 .orThrow();
-        return addressOf(OUTSIDE);
     }
 
     /** While a host is cut off, the switch silently drops all its packets. */

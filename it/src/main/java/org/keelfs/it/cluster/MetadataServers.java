@@ -83,7 +83,10 @@ public final class MetadataServers {
         return hosts == null ? List.of() : hosts.enter(part);
     }
 
-    /** Drops all packets from and to a server, or ends that. Needs {@code separateServers}. */
+    /**
+     * Drops all packets from and to a server or a node, or ends that. Needs {@code
+     * separateServers}.
+     */
     public void setCutOff(String name, boolean cutOff) {
         Objects.requireNonNull(hosts, "the servers share one network").setCutOff(name, cutOff);
     }

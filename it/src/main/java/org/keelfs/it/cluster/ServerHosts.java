@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
@@ -17,7 +18,7 @@ import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 
 /**
- * A network namespace for each metadata server of a {@link Cluster}. Storage nodes and mounts stay
+ * A network namespace for each metadata server and storage node of a {@link Cluster}. Mounts stay
  * outside. {@code up} cannot start a server in a namespace, so this class starts the servers before
  * {@code up} runs. Used by one thread at a time.
  */
@@ -27,7 +28,7 @@ final class ServerHosts {
 
     private final Cluster cluster;
     private final List<String> names;
-    private final int nodes;
+    private final int servers;
     private final int racks;
 
     /** Null before the first start. */
@@ -35,9 +36,13 @@ final class ServerHosts {
 
     ServerHosts(Cluster cluster, int servers, int nodes, int racks) {
         this.cluster = cluster;
-        this.names = IntStream.rangeClosed(1, servers).mapToObj(i -> "metadata" + i).toList();
-        this.nodes = nodes;
+        this.names = Stream.concat(numbered("metadata", servers), numbered("node", nodes)).toList();
+        this.servers = servers;
         this.racks = racks;
+    }
+
+    private static Stream<String> numbered(String prefix, int count) {
+        return IntStream.rangeClosed(1, count).mapToObj(i -> prefix + i);
     }
 
     /** Starts the servers that do not run, and waits until {@code up} can see their processes. */
@@ -68,24 +73,28 @@ final class ServerHosts {
                         .setHost(hosts.addressOf(1))
                         .setPort(PORT)
                         .build();
-        for (String name : names) {
+        for (String name : names.subList(0, servers)) {
             var _ = authority.issue(name, Role.METADATA, List.of());
             files.metadata(
-                    name, name, hosts.addressOf(host(name)), PORT, "raft-port: " + (PORT + 1));
+                    name,
+                    name,
+                    hosts.addressOf(host(name)),
+                    PORT,
+                    "raft-port: %d\njoin-port: %d".formatted(PORT + 1, PORT + 2));
             if (!name.equals(first.getName())) {
                 MemberList.write(MemberList.fileBeside(pki.resolve(name + ".crt")), List.of(first));
             }
         }
-        // The servers call the nodes, and cannot reach the loopback address outside.
-        String outside = hosts.connectOutside();
-        for (int i = 1; i <= nodes; i++) {
+        hosts.connectOutside();
+        for (int i = 1; i <= names.size() - servers; i++) {
             String name = "node" + i;
+            var _ = authority.issue(name, Role.NODE, List.of());
             files.write(
                     name,
                     "storage-node",
                     "name: " + name,
-                    "host: " + outside,
-                    "port: " + (PORT + i),
+                    "host: " + hosts.addressOf(host(name)),
+                    "port: " + PORT,
                     "metrics-port: -1",
                     "rack: rack" + ((i - 1) % racks + 1),
                     "hostname: host" + i,

@@ -48,14 +48,28 @@ final class ChaosTest {
     }
 
     private Shell.Result chaos(String... arguments) {
-        return cluster.script("chaos", List.of(arguments), RUN);
+        return bash("exec \"$chaos\" " + String.join(" ", arguments));
     }
 
     /** Runs bash in the temporary directory. The variable {@code chaos} names the script. */
     private Shell.Result bash(String script) {
+        return bash(script, RUN);
+    }
+
+    private Shell.Result bash(String script, Duration timeout) {
         Path chaos = Path.of(System.getProperty("keelfs.root", "."), "scripts/chaos");
         String first = "chaos='%s'\n".formatted(chaos.toAbsolutePath());
-        return Shell.bash(directory, cluster.environment(), first + script, RUN);
+        // SIGTERM lets the script remove its processes and namespaces.
+        var command =
+                List.of(
+                        "timeout",
+                        "" + timeout.toSeconds(),
+                        "bash",
+                        "-euo",
+                        "pipefail",
+                        "-c",
+                        first + script);
+        return Shell.run(directory, cluster.environment(), command, timeout.plusSeconds(50));
     }
 
     private void assertNothingIsLeft() throws IOException {
@@ -79,11 +93,11 @@ final class ChaosTest {
                 chaos(("--minutes 1" + (seed.isEmpty() ? "" : " --seed " + seed)).split(" "))
                         .orThrow();
         assertTrue(said.contains("Nothing is lost after "), said);
-        assertTrue(said.matches("(?s).*The packer has packed [1-9].*"), said);
+        assertTrue(said.matches("(?s).*packer has packed [1-9].*"), said);
         assertTrue(said.matches("(?s).*has taken, checked and deleted [1-9].*"), said);
-        assertTrue(said.matches("(?s).* after [1-9]\\d* faults: [1-9]\\d* files .*"), said);
+        assertTrue(said.matches("(?s).* after [1-9]\\d* faults.* files has [1-9].*"), said);
         for (String workload : List.of("fio", "git", "sqlite", "log")) {
-            assertTrue(said.matches("(?s).*\n" + workload + " has checked itself [1-9].*"), said);
+            assertTrue(said.matches("(?s).*\n  " + workload + " has checked itself [1-9].*"), said);
         }
         assertNothingIsLeft();
     }
@@ -95,6 +109,21 @@ final class ChaosTest {
                         .orThrow();
         assertTrue(said.contains("Nothing is lost after 4 faults"), said);
         assertTrue(said.contains("have equal tables after 3 failovers"), said);
+        assertNothingIsLeft();
+    }
+
+    /** The full node is alone in its rack, so chunks have to move there when it has room again. */
+    @Test
+    @Timeout(value = 960, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+    void nothingIsLostWithAllFeaturesTogether() throws IOException {
+        String said =
+                bash(
+                                "exec \"$chaos\" --all --minutes 0 --faults fill,wipe --seed 3",
+                                Duration.ofSeconds(900))
+                        .orThrow();
+        assertTrue(said.contains("the disk of node3 has"), said);
+        assertTrue(said.contains("Nothing is lost after 2 faults"), said);
+        assertTrue(said.contains("fsck --deep and audit verify are clean"), said);
         assertNothingIsLeft();
     }
 

@@ -1,0 +1,114 @@
+package org.keelfs.it.chaos;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.keelfs.it.cluster.Shell;
+
+/**
+ * Finds processes that keep growing. A JVM grows at first, so a resource must grow from the first
+ * third of a process's samples to the second, and again to the last. Used by one thread.
+ */
+final class ProcessGrowth {
+    /** Each third has at least three samples, so its median ignores one peak. */
+    static final int SAMPLES_MIN = 9;
+
+    /** What is measured. */
+    enum Resource {
+        /** The histogram follows a full collection. */
+        LIVE_HEAP(
+                "MiB of live heap",
+                8,
+                "\"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram | awk '/^Total/ { print int($3 / 2^20) }'"),
+        /** Without mapped files, which the kernel can take back. */
+        MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
+        THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
+        DESCRIPTORS("file descriptors", 16, "ls /proc/$pid/fd | wc -l");
+
+        private final String unit;
+
+        /** A growth up to this from one third to the next is noise. */
+        private final int noise;
+
+        private final String script;
+
+        Resource(String unit, int noise, String script) {
+            this.unit = unit;
+            this.noise = noise;
+            this.script = script;
+        }
+    }
+
+    private record Life(String name, long pid) {}
+
+    private final Map<Life, Map<Resource, List<Long>>> samples = new LinkedHashMap<>();
+
+    /** Measures a JVM that runs. */
+    void measure(String name, long pid) {
+        var variables =
+                Map.of("pid", Long.toString(pid), "JAVA_HOME", System.getProperty("java.home", ""));
+        for (Resource resource : Resource.values()) {
+            String value =
+                    Shell.bash(Path.of("/"), variables, resource.script, ChaosCluster.STEP_TIMEOUT)
+                            .orThrow();
+            add(name, pid, resource, Long.parseLong(value.strip()));
+        }
+    }
+
+    void add(String name, long pid, Resource resource, long value) {
+        samples.computeIfAbsent(new Life(name, pid), _ -> new EnumMap<>(Resource.class))
+                .computeIfAbsent(resource, _ -> new ArrayList<>())
+                .add(value);
+    }
+
+    /**
+     * Returns the medians of the thirds, as a line for each process that has lived long enough.
+     *
+     * @throws AssertionError if a process keeps growing
+     */
+    String check() {
+        var text = new StringBuilder();
+        var growing = new ArrayList<String>();
+        samples.forEach(
+                (life, resources) -> {
+                    var figures = new ArrayList<String>();
+                    resources.forEach(
+                            (resource, values) -> {
+                                if (values.size() >= SAMPLES_MIN) {
+                                    long first = median(values, 0);
+                                    long second = median(values, 1);
+                                    long last = median(values, 2);
+                                    figures.add(
+                                            "%d, %d, %d %s"
+                                                    .formatted(first, second, last, resource.unit));
+                                    if (second - first > resource.noise
+                                            && last - second > resource.noise) {
+                                        growing.add(
+                                                "%s keeps growing: %s %s"
+                                                        .formatted(
+                                                                life.name, values, resource.unit));
+                                    }
+                                }
+                            });
+                    if (!figures.isEmpty()) {
+                        text.append("  %s: %s\n".formatted(life.name, String.join("; ", figures)));
+                    }
+                });
+        if (!growing.isEmpty()) {
+            throw new AssertionError(String.join("\n", growing) + "\n" + text);
+        }
+        return text.isEmpty()
+                ? "No process has lived long enough to judge its growth.\n"
+                : "None of the long-lived processes keeps growing. The thirds of their lives:\n"
+                        + text;
+    }
+
+    private static long median(List<Long> values, int third) {
+        List<Long> part =
+                values.subList(values.size() * third / 3, values.size() * (third + 1) / 3);
+        return part.stream().sorted().toList().get(part.size() / 2);
+    }
+}

@@ -1,0 +1,36 @@
+package org.keelfs.it.chaos;
+
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import org.junit.jupiter.api.Test;
+
+final class ProcessGrowthTest {
+    private static String check(long... threads) {
+        var growth = new ProcessGrowth();
+        for (long each : threads) {
+            growth.add("mount1", 1, ProcessGrowth.Resource.THREADS, each);
+        }
+        return growth.check();
+    }
+
+    @Test
+    void aSteadyGrowthFails() {
+        var failure =
+                assertThrows(AssertionError.class, () -> check(20, 23, 26, 29, 32, 35, 38, 41, 44));
+        assertTrue(
+                String.valueOf(failure.getMessage()).startsWith("mount1 keeps growing: [20, 23,"),
+                failure::toString);
+    }
+
+    @Test
+    void aWarmUpAndAPeakPass() {
+        assertTrue(
+                check(10, 20, 30, 40, 40, 40, 40, 40, 90).endsWith("mount1: 20, 40, 40 threads\n"));
+    }
+
+    @Test
+    void aShortLifeIsNotJudged() {
+        assertTrue(check(10, 50, 90).startsWith("No process has lived long enough"));
+    }
+}
