@@ -20,6 +20,7 @@ import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -29,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The command line against a running cluster: what works, and how failures are told. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.COMMANDS)
 final class CommandLineTest {
     private static final Duration SHELL = Duration.ofSeconds(30);
 
@@ -189,7 +191,6 @@ final class CommandLineTest {
         String up = "nohup '%s/scripts/up' --dir '%s'";
         cluster.shell(up.formatted(System.getProperty("keelfs.root"), cluster.directory()), SHELL)
                 .orThrow();
-
         String pki = cluster.directory().resolve("pki").toString();
         cluster.keelfs("pki", "issue", "--pki", pki, "node1=node", "metadata1=metadata").orThrow();
         for (String process : List.of("node1", "metadata1", "mount1")) {

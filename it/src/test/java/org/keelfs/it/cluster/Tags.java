@@ -23,6 +23,11 @@ public final class Tags {
     /** The part of {@code --all} for large workloads. */
     public static final String WORKLOADS = "workloads";
 
+    /**
+     * The part of {@code --all} for tests that start dozens of commands, each of which is a JVM.
+     */
+    public static final String COMMANDS = "commands";
+
     /** The part of {@code --all} for long histories. */
     public static final String HISTORIES = "histories";
 

@@ -237,6 +237,7 @@ final class UpDownTest {
     }
 
     @Test
+    @Tag(Tags.COMMANDS)
     void aHealthyClusterLogsNoWarningAndPurgeLeavesNothing(
             @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
                     Path other) {

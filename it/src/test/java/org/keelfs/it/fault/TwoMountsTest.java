@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -30,6 +31,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /**
  * Two mounts of one volume: each sees what the other did at its next call, and neither stops the
@@ -156,6 +158,7 @@ final class TwoMountsTest {
 
     /** The size goes to the server with the lease, while the program asks for it. */
     @Test
+    @Tag(Tags.ALONE) // 2,400 lease transfers take half a minute of both cores.
     void whoHasAppendedSeesTheNewSizeWhileOthersAppendToo() {
         String append =
                 """

@@ -61,7 +61,7 @@ abstract class AdapterContract {
 
     @Test
     void aTreeComesBackFromTarAsItWas() throws IOException {
-        Path tree = Path.of(System.getProperty("keelfs.root"), "common", "src");
+        Path tree = Path.of(System.getProperty("keelfs.root"), "storage-node", "src");
         MountPrograms.bash(
                 dir,
                 "mkdir tar; tar -C '"
