@@ -38,10 +38,8 @@ record ChaosCommands(Cluster cluster, Map<String, String> login) {
     }
 
     private List<String> command(List<String> arguments) {
-        // The scheduler shares the CPU between sessions (sched(7), autogroup). In the session of
-        // all
-        // workloads a JVM would starve. Also, Ctrl-C must not reach a mount before its workloads
-        // end.
+        // Linux shares the CPU between sessions (sched(7), autogroup), and a JVM would starve in
+        // that of all workloads. Also, Ctrl-C must not reach a mount before its workloads end.
         var command = new ArrayList<>(List.of("setsid", "bash", "-c", WITH_PASSWORD, "keelfs"));
         command.add(System.getProperty("keelfs.root") + "/scripts/keelfs");
         command.addAll(arguments);
