@@ -104,7 +104,18 @@ public final class PutCommand implements Callable<Integer> {
                 !file.equals("-")
                         && Files.isRegularFile(Path.of(file))
                         && Files.size(Path.of(file)) < rule.minSizeBytes();
-        return isSmall ? null : rule.optionsFor(path);
+        if (isSmall) {
+            return null;
+        }
+        try (Packer packer = session.packer()) {
+            packer.requireNodes(rule.code());
+        } catch (FsException e) {
+            // A mount would store replicas too, and a writer may not change the rule.
+            System.err.println(
+                    "keelfs put: stores replicas, which `pack run` packs later: " + e.getMessage());
+            return null;
+        }
+        return rule.optionsFor(path);
     }
 
     private void writePacked(

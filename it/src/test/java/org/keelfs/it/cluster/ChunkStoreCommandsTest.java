@@ -82,6 +82,9 @@ final class ChunkStoreCommandsTest {
 
         assertEquals(0, interrupt("n1"));
         assertGets(bytes, "get iso/f --out ./g");
+        Shell.Result degraded = keelfs("put f degraded");
+        assertEquals(0, degraded.exitCode(), degraded::toString);
+        assertTrue(degraded.errors().contains("stores replicas"), degraded::toString);
 
         assertEquals(0, interrupt("n2"));
         assertEquals(0, interrupt("n3"));
