@@ -281,6 +281,7 @@ public final class FileState implements AutoCloseable {
                 && owned == null
                 && granted.get() == null
                 && !handles.isPinned()
+                && !handles.isUnpinning()
                 && !sending
                 && !hasUnsent()
                 && (!errors.hasUnreported() || handles.isGone());

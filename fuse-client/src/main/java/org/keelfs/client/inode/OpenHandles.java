@@ -1,5 +1,8 @@
 package org.keelfs.client.inode;
 
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+
 /**
  * Number of open handles of an inode, and the pin at the server that keeps an inode without a name.
  * Thread-safe without the file's lock: a recall must pin an open file, and a thread with this lock
@@ -11,6 +14,9 @@ public final class OpenHandles {
     private volatile boolean pinned;
     private volatile boolean pinAcknowledged;
     private volatile boolean gone;
+
+    /** Unpins that are decided, and not yet answered or given up. */
+    private volatile int unpins;
 
     synchronized void onOpen(boolean forWriting) {
         all++;
@@ -28,8 +34,48 @@ public final class OpenHandles {
         boolean unpin = !isOpen() && isPinned();
         if (unpin) {
             pinned(false);
+            unpins++;
         }
         return unpin;
+    }
+
+    /**
+     * The server may have a pin that this object has given up. Returns whether the caller must now
+     * unpin.
+     */
+    synchronized boolean onStrayPin() {
+        if (isOpen()) {
+            pinned = true;
+            return false;
+        }
+        pinned(false);
+        unpins++;
+        return true;
+    }
+
+    /** An unpin is answered or given up. The unpin may have ended a later pin. */
+    synchronized void onUnpinned() {
+        unpins--;
+        pinAcknowledged = false;
+        notifyAll();
+    }
+
+    /**
+     * Whether an unpin is on its way. A new pin could overtake it, so no program opens the file.
+     */
+    public boolean isUnpinning() {
+        return unpins > 0;
+    }
+
+    /** Waits, without the file's lock, until no unpin is on its way. EINTR at an interrupt. */
+    public synchronized void awaitUnpinned() {
+        try {
+            while (unpins > 0) {
+                wait();
+            }
+        } catch (InterruptedException e) {
+            throw new FsException(Errno.EINTR, "interrupted");
+        }
     }
 
     public boolean isOpen() {

@@ -1,11 +1,13 @@
 package org.keelfs.client.inode;
 
 import java.util.List;
+import java.util.Objects;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.CommandOutcome;
 
 /** Pins at the server. A pin keeps an open file alive after its last name is gone. */
 public record Pins(
@@ -26,26 +28,25 @@ public record Pins(
         if (inodes.isEmpty()) {
             return;
         }
-        var commands = inodes.stream().map(inode -> writer.issuePin(inode, false)).toList();
         try (NamespaceWriter.PendingChange _ = writer.change(inodes)) {
-            var outcomes = writer.submit(commands);
+            var outcomes = submitUnpins(inodes);
             for (int i = 0; i < inodes.size(); i++) {
                 if (outcomes.get(i).orThrow().inode() == null) {
                     forgetGone(inodes.get(i));
+                } else if (states.tryLocked(inodes.get(i)) instanceof FileState state) {
+                    state.close(); // Drops the state if it is idle now.
                 }
             }
         }
-        inodes.forEach(this::repeatOvertakingPin);
     }
 
-    /** A file may have been opened and pinned again while its unpin was on its way. */
-    private void repeatOvertakingPin(InodeId inode) {
-        if (states.ifPresent(inode) instanceof FileState known && known.handles.isPinned()) {
-            try (FileState state = states.locked(inode)) {
-                if (state.handles.isPinned() && !state.handles.isGone()) {
-                    pin(state);
-                }
-            }
+    private List<CommandOutcome> submitUnpins(List<InodeId> inodes) {
+        try {
+            return writer.submit(
+                    inodes.stream().map(inode -> writer.issuePin(inode, false)).toList());
+        } finally {
+            inodes.forEach(
+                    inode -> Objects.requireNonNull(states.ifPresent(inode)).handles.onUnpinned());
         }
     }
 

@@ -88,13 +88,25 @@ public final class UnlinkGrace {
 
     private void closeUntil(long untilNs) {
         while (overtaken.poll() instanceof InodeId inode) {
-            keepPinned(inode);
+            boolean unpins;
+            try (FileState state = states.locked(inode)) {
+                unpins = !state.handles.isGone() && state.handles.onStrayPin();
+            }
+            if (unpins) {
+                unpin(List.of(inode));
+            }
         }
         List<InodeId> due = takeDue(untilNs);
         while (!due.isEmpty()) {
             List<InodeId> unpinned = new ArrayList<>();
             for (InodeId inode : due) {
-                try (FileState state = states.locked(inode)) {
+                FileState free = states.tryLocked(inode);
+                if (free == null) {
+                    // An open(2) may wait for these unpins, so they must not wait for a lock.
+                    unpin(unpinned);
+                    unpinned.clear();
+                }
+                try (FileState state = free != null ? free : states.locked(inode)) {
                     if (state.onRelease(false, false)) {
                         unpinned.add(inode);
                     }

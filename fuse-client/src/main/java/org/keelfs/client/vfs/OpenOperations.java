@@ -14,6 +14,7 @@ import org.keelfs.client.inode.Handles;
 import org.keelfs.client.inode.Handles.FileHandle;
 import org.keelfs.client.inode.InodeFlags;
 import org.keelfs.client.inode.InodeReader;
+import org.keelfs.client.inode.OpenHandles;
 import org.keelfs.client.inode.OwnedFile;
 import org.keelfs.client.inode.Pins;
 import org.keelfs.client.kernel.LatestLookups;
@@ -92,13 +93,19 @@ final class OpenOperations {
                     throw new FsException(Errno.EISDIR);
                 }
                 InodeFlags.requireMayOpen(attributes, flags);
+                OpenHandles unpinning;
                 try (FileState state = states.locked(call, inode)) {
                     if (known && cache.inode(inode) == null) {
                         // The inode was removed before the state was locked.
                         continue;
                     }
-                    return openLocked(call, state, attributes, flags);
+                    if (!state.handles.isUnpinning()) {
+                        return openLocked(call, state, attributes, flags);
+                    }
+                    unpinning = state.handles;
                 }
+                call.beforeWait();
+                unpinning.awaitUnpinned();
             }
         }
     }

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -16,6 +18,7 @@ import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.api.Opened;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.Caller;
@@ -57,8 +60,9 @@ final class PinOrderTest {
                 && overtakers.remove(pin) instanceof Runnable overtaker) {
             overtaker.run();
         }
-        if (body instanceof LookupRequest) {
-            return Replies.of(server.lookup(InodeId.ROOT, OTHER).build());
+        if (body instanceof LookupRequest lookup) {
+            return Replies.of(
+                    server.lookup(InodeId.ROOT, Name.of(lookup.getName().toStringUtf8())).build());
         }
         return method == RpcMethod.RETURN_LEASE
                 ? Replies.of(ReturnLeaseReply.getDefaultInstance())
@@ -107,20 +111,34 @@ final class PinOrderTest {
     }
 
     @Test
-    void anUnlinkThatOvertakesTheUnpinOfAnEarlierCloseKeepsTheOpenFile() {
+    void aFileThatIsOpenedAndRemovedDuringItsUnpinStays() throws Exception {
         vfs.link(CALL, inode, InodeId.ROOT, OTHER);
         vfs.unlink(CALL, InodeId.ROOT, OTHER);
-        vfs.link(CALL, inode, InodeId.ROOT, OTHER);
+        vfs.rename(CALL, InodeId.ROOT, NAME, InodeId.ROOT, OTHER, 0);
+        var program =
+                new FutureTask<>(
+                        () -> {
+                            Opened opened = vfs.open(CALL, inode, OpenFlags.READ_ONLY);
+                            vfs.unlink(CALL, InodeId.ROOT, OTHER);
+                            return opened;
+                        });
         overtakers.put(
                 new PinCommand(inode, false),
                 () -> {
-                    var _ = vfs.open(CALL, inode, OpenFlags.READ_ONLY);
-                    vfs.unlink(CALL, InodeId.ROOT, OTHER);
+                    Thread thread = Thread.ofPlatform().start(program);
+                    await().until(() -> program.isDone() || isWaitingInOpen(thread));
                 });
         close();
-        unlinkElsewhere();
+        Opened opened = program.get();
         assertTrue(server.knows(inode), "open");
         assertEquals(0, server.attributes(inode).linkCount());
+        vfs.release(CALL, inode, opened.handle(), 0, false);
+        awaitGone();
+    }
+
+    private static boolean isWaitingInOpen(Thread thread) {
+        return Stream.of(thread.getStackTrace())
+                .anyMatch(frame -> frame.getMethodName().equals("awaitUnpinned"));
     }
 
     @Test
