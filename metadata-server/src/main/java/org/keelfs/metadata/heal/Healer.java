@@ -287,9 +287,14 @@ public final class Healer {
         boolean hasNewTarget = !targets.containsAll(nowTargets);
         targets = nowTargets;
         if (hasNewTarget || !nowLiving.equals(living)) {
+            if (nowLiving.equals(living)) {
+                packs.lookAgain();
+            } else {
+                packs.onNodesChanged();
+            }
             living = nowLiving;
             round.onNodesChanged();
-            packs.onNodesChanged();
+
             lostRanges.endPauses();
             dueNs = dueNs - nowNs > 0 ? nowNs : dueNs; // The pause is over.
         }

@@ -121,7 +121,7 @@ public final class PackHealer {
     }
 
     /** The present walk may be past the packs that have changed. */
-    private void lookAgain() {
+    void lookAgain() {
 
         round.onNodesChanged();
         dueNs = context.clock().nanoTime();
