@@ -211,6 +211,11 @@ final class AllFeatures implements AutoCloseable {
         }
         for (ChaosVolume volume : List.of(ChaosVolume.main(cluster), diary)) {
             var owner = new ChaosCommands(cluster, volume.login());
+            if (!owner.require("snapshot list --json --volume " + volume.name())
+                    .contains("\"name\"")) {
+                throw new AssertionError(
+                        "the schedule of " + volume.name() + " has taken no snapshot");
+            }
             owner.require("snapshot schedule --off --volume " + volume.name());
             var point = Map.of("point", volume.mount(1).toString());
             Shell.bash(Path.of("/"), point, "rm -r \"$point\"/*", ChaosCluster.STEP_TIMEOUT)

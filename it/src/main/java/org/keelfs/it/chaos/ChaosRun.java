@@ -199,7 +199,7 @@ final class ChaosRun {
                 new StringBuilder(
                         String.format(
                                 Locale.ROOT,
-                                "Nothing is lost after %d faults. The longest call took %.1f s.\n",
+                                "Nothing is lost after %d faults. The longest command took %.1f s.\n",
                                 faults,
                                 workers.longestCall().toMillis() / 1e3));
         for (ChaosJob job : jobs) {
@@ -243,6 +243,8 @@ final class ChaosRun {
                         .forEach(this::resume);
             }
             if (features != null && keepStores) {
+                features.close();
+                var _ = cluster.tryDown();
                 new ChaosDisks(cluster).keep();
             }
         }

@@ -49,12 +49,15 @@ final class PackWorkload implements ChaosWorkload {
 
     @Override
     public void round(ChaosWorker worker, int round) throws IOException {
-        if (worker.mount() != 1) {
-            return;
+        if (worker.mount() == 1) {
+            pack(worker, ALLOWED);
         }
+    }
+
+    private void pack(ChaosWorker worker, List<Integer> allowed) throws IOException {
         Shell.Result result =
                 worker.keelfs(List.of("pack", "run", "--json", "--volume", worker.volume()));
-        if (!ALLOWED.contains(result.exitCode())) {
+        if (!allowed.contains(result.exitCode())) {
             throw worker.failure(result.toString());
         }
         packedChunks.addAndGet(
@@ -62,8 +65,12 @@ final class PackWorkload implements ChaosWorkload {
     }
 
     @Override
-    public void check(ChaosWorker fresh, List<Integer> rounds) {
-        // The other workloads read the packs, and fsck has checked their fragments.
+    public void check(ChaosWorker fresh, List<Integer> rounds) throws IOException {
+        // No fault excuses a failure now. The other workloads read the packs.
+        pack(fresh, List.of(ExitCode.OK));
+        if (packedChunks.get() == 0) {
+            throw fresh.failure("no chunk was packed");
+        }
     }
 
     @Override

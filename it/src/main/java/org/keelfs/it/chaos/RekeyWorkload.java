@@ -42,7 +42,8 @@ final class RekeyWorkload implements ChaosWorkload {
 
     @Override
     public void check(ChaosWorker fresh, List<Integer> rounds) {
-        // The other workloads read what was written under each key.
+        // No fault excuses a failure now. The other workloads read what each key has encrypted.
+        fresh.keelfs(List.of("volume", "rekey", fresh.volume())).orThrow();
     }
 
     @Override
