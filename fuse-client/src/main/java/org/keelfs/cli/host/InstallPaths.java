@@ -65,7 +65,7 @@ public record InstallPaths(Path conf, Path pki, Path nodePki, Path secret, Path 
         return secret.resolve("volume.pass");
     }
 
-    /** What {@code keelfs coord} was asked for. Only its directories have this file. */
+    /** The options of {@code keelfs coord}. Only its directories have this file. */
     public Path coord() {
         return config("coord");
     }

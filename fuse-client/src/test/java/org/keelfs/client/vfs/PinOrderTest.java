@@ -45,7 +45,7 @@ final class PinOrderTest {
 
     private final OneMountServer server = new OneMountServer();
 
-    /** What happens while the next command of this kind is on its way. */
+    /** The action that runs while the next command of this kind is on its way. */
     private final Map<PinCommand, Runnable> overtakers = new ConcurrentHashMap<>();
 
     @AutoClose private final OneMount mount = new OneMount(this::call, OneMount.noBytes());

@@ -41,7 +41,7 @@ interface ChaosWorkload {
     void check(ChaosWorker fresh, List<Integer> rounds) throws IOException;
 
     /**
-     * What the workload has done, to follow its name in the summary.
+     * The results of the workload, which follow its name in the summary.
      *
      * @param rounds of all mounts together
      */

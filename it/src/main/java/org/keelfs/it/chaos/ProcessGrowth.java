@@ -16,7 +16,7 @@ final class ProcessGrowth {
     /** Each third has at least three samples, so its median ignores one peak. */
     static final int SAMPLES_MIN = 9;
 
-    /** What is measured. */
+    /** The measured resources. */
     enum Resource {
         /** The histogram follows a full collection. */
         LIVE_HEAP(
