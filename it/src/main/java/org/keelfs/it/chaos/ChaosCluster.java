@@ -351,10 +351,13 @@ final class ChaosCluster {
 
     /** Returns the first status that meets the condition. A failed workload ends the wait. */
     ClusterReport await(String problem, Predicate<ClusterReport> condition) {
+        return await(STEP_TIMEOUT, problem, condition);
+    }
+
+    ClusterReport await(Duration timeout, String problem, Predicate<ClusterReport> condition) {
         var last = new AtomicReference<>(new Shell.Result("keelfs status", 0, "", ""));
         try {
-            Cluster.await(
-                    STEP_TIMEOUT,
+            Cluster.await(timeout,
                     "the status",
                     () -> {
                         workers.watch(Duration.ZERO);
@@ -366,7 +369,7 @@ final class ChaosCluster {
                     });
         } catch (ConditionTimeoutException e) {
             throw new AssertionError(
-                    "after %d s, %s:\n%s".formatted(STEP_TIMEOUT.toSeconds(), problem, last), e);
+                    "after %d s, %s:\n%s".formatted(timeout.toSeconds(), problem, last), e);
         }
         return parse(last.get().output(), ClusterReport.class);
     }

@@ -18,11 +18,11 @@ final class ProcessGrowth {
 
     /** The measured resources. */
     enum Resource {
-        /** The histogram follows a full collection. */
+        /** The histogram follows a full collection. In its own session, jcmd does not starve. */
         LIVE_HEAP(
                 "MiB of live heap",
                 8,
-                "\"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram | awk '/^Total/ { print int($3 / 2^20) }'"),
+                "setsid -w \"$JAVA_HOME/bin/jcmd\" -J-XX:TieredStopAtLevel=1 $pid GC.class_histogram | awk '/^Total/ { print int($3 / 2^20) }'"),
         /** Without mapped files, which the kernel can take back. */
         MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
         THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
