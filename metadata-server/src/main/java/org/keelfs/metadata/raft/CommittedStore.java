@@ -108,6 +108,8 @@ final class CommittedStore implements Applier.Target, AutoCloseable {
             }
         }
         AtomicFile.fsync(next);
+        // A newer leader may have sent the snapshot.
+        RocksStore.checkFormat(next);
         life.writeLock().lock();
         try {
             close();

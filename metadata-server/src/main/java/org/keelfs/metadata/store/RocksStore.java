@@ -150,6 +150,11 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         return StoreFormat.hasDatabase(directory);
     }
 
+    /** Throws a {@link StoreException} for a database of another format. Changes nothing. */
+    public static void checkFormat(Path directory) throws IOException {
+        StoreFormat.check(directory);
+    }
+
     /** Opens or creates the store. A {@link StoreException} says why it failed. */
     public static RocksStore open(Path directory, StoreBudget budget) {
         return new RocksStore(directory, budget);
