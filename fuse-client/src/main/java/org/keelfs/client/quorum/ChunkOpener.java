@@ -438,7 +438,10 @@ final class ChunkOpener {
 
     private void again(Opening opening, String why, long ended, long pauseMinMs) {
         LOG.debug("the layout of {} is requested again: {}", opening.state.position, why);
-        if (deadlines.isOver(opening.deadlineNs)) {
+        // The caller's deadline is about the same. So the opening fails a little earlier, and the
+        // caller learns the reason.
+        long marginMs = Math.min(2 * WAIT_MAX_MS, config.operationTimeoutMs() / 5);
+        if (deadlines.leftNs(opening.deadlineNs) <= TimeUnit.MILLISECONDS.toNanos(marginMs)) {
             fail(opening, new FsException(Errno.EIO, opening.state.position + ": " + why));
             return;
         }
