@@ -17,8 +17,7 @@ import java.util.Random;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR NODES FILES
- * [PICTURE]}. UP is the script that starts the cluster in DIR. Each of the NODES has a replica of
+ * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR SERVERS NODES FILES [PICTURE]}. UP is the script that starts the cluster in DIR, with so many metadata SERVERS. Each of the NODES has a replica of
  * each file. The files are made through a mount. Each has 64 MiB and one written sector. After each
  * step all processes are killed and started again, so that their caches are empty. Throws when a
  * file is missing or wrong.
@@ -37,7 +36,8 @@ public final class ManyFiles {
     private final Path up;
     private final Path cluster;
     private final Path mount;
-    private final String nodes;
+    private final String servers;
+private final String nodes;
 
     /** By the name of the figure, then by the number of files. */
     private final Map<String, Map<String, Double>> figures = new LinkedHashMap<>();
@@ -49,7 +49,8 @@ public final class ManyFiles {
         void run(int number) throws IOException;
     }
 
-    private ManyFiles(Path up, Path cluster, String nodes) {
+    private ManyFiles(Path up, Path cluster, String servers, String nodes) {
+this.servers = servers;
         this.nodes = nodes;
         this.up = up;
         this.cluster = cluster;
@@ -57,8 +58,8 @@ public final class ManyFiles {
     }
 
     public static void main(String[] args) throws IOException {
-        var run = new ManyFiles(Path.of(args[0]), Path.of(args[1]), args[2]);
-        int files = Integer.parseInt(args[3]);
+        var run = new ManyFiles(Path.of(args[0]), Path.of(args[1]), args[2], args[3]);
+int files = Integer.parseInt(args[4]);
         run.start();
         for (int made = 0; made < files; ) {
             int next = (int) Math.min(files, Math.max(FIRST_STEP, 10L * made));
@@ -66,10 +67,10 @@ public final class ManyFiles {
             made = next;
         }
         run.print();
-        if (args.length > 4) {
+        if (args.length > 5) {
             var chart = new BarChart(run.steps);
             run.figures.forEach(chart::add);
-            Files.writeString(Path.of(args[4]), chart.svg());
+            Files.writeString(Path.of(args[5]), chart.svg());
         }
         run.oneDirectory(Math.min(files, FLAT_MAX));
     }
@@ -78,11 +79,11 @@ public final class ManyFiles {
         steps.add(String.format(Locale.ROOT, "%,d", to));
         note("create, files/s", fill(from, to, this::make));
         note("memory of the mount, MiB", peakMib("mount1"));
-        note("memory of the metadata server, MiB", peakMib("metadata1"));
+        note("memory of a metadata server, MiB", peakMib("metadata*"));
         note("memory of a node, MiB", peakMib("node1"));
         awaitStored();
         kill();
-        note("disk of the metadata server, MiB", number("du -sm data/metadata1"));
+        note("disk of a metadata server, MiB", number("du -sm data/metadata* | sort -rn"));
         note("disk of a node, MiB", number("du -sm data/node1"));
         long beganNs = System.nanoTime();
         start();
@@ -190,7 +191,7 @@ public final class ManyFiles {
                         up.toString(),
                         "--dir",
                         cluster.toString(),
-                        "--nodes",
+                        "--metadata", servers, "--nodes",
                         nodes,
                         "--replicas",
                         nodes);
@@ -218,9 +219,10 @@ public final class ManyFiles {
         Shell.bash(cluster, Map.of(), script.formatted(parts, signal), TIMEOUT).orThrow();
     }
 
-    /** The most resident memory since the start of this part (proc(5)). */
-    private double peakMib(String part) {
-        return number("awk '/VmHWM/ {print $2}' /proc/$(cat pid/" + part + ".pid)/status") / 1024;
+    /** The most resident memory of any of these parts since its start (proc(5)). */
+    private double peakMib(String parts) {
+        String script = "for pid in $(cat pid/%s.pid); do awk '/VmHWM/ {print $2}' /proc/$pid/status; done | sort -rn";
+        return number(script.formatted(parts)) / 1024;
     }
 
     /** The first word that a script prints. */
