@@ -11,4 +11,9 @@ public record ChunkPosition(InodeId inode, long index) implements Comparable<Chu
         int files = Long.compare(inode.value(), other.inode.value());
         return files != 0 ? files : Long.compare(index, other.index);
     }
+
+    @Override
+    public String toString() {
+        return "chunk " + index + " of " + inode;
+    }
 }

@@ -249,7 +249,8 @@ final class ChunkOpener {
             // with its answer.
             again(opening, "the lease came after it was asked for", 0, 0);
         } else if (layout.getErrno() != 0) {
-            fail(opening, refused(layout, "no layout of " + opening.state.position));
+            String advice = layout.getErrno() == Errno.EIO.number() ? "; see `keelfs fsck`" : "";
+            fail(opening, refused(layout, "no layout of " + opening.state.position + advice));
         } else if (layout.getPacked() && opening.use == ChunkIo.Use.CHANGE) {
             fail(
                     opening,

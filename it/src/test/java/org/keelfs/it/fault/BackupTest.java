@@ -130,6 +130,32 @@ final class BackupTest {
     }
 
     @Test
+    void anOlderSnapshotBringsBackFilesWhoseChunksWentWithALaterOne() {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+            String change = "for f in old/*; do echo more >> $f; done; sync old/*";
+            write(cluster, "old");
+            cluster.admin("snapshot", "create", "daily").orThrow();
+            cluster.shell(change, SHELL).orThrow();
+            Path file = backup(cluster);
+            cluster.admin("snapshot", "create", "hourly").orThrow();
+            cluster.shell(change, SHELL).orThrow();
+            cluster.admin("snapshot", "delete", "hourly").orThrow();
+            Cluster.await(SHELL, "the deletion", () -> cluster.admin("status").output().contains("chunks 24, deleted chunks waiting 0"));
+            cluster.stop("mount1");
+            cluster.kill9(SERVER);
+            restore(cluster, file).orThrow();
+            cluster.up();
+            assertRefused("lost", cluster.admin("fsck", "--repair"));
+            cluster.shell("rm old/*; sync old", SHELL).orThrow();
+
+            cluster.admin("restore", "/", "--from", "daily").orThrow();
+
+            check(cluster, "old");
+            Cluster.await(SHELL, "a clean fsck", () -> cluster.admin("fsck").exitCode() == 0);
+        }
+    }
+
+    @Test
     void aRefusedCommandChangesNothing() throws IOException {
         try (Cluster cluster = builder().start(directory.resolve("run"))) {
             Path file = backup(cluster);
