@@ -92,7 +92,8 @@ public final class InodeEdit {
     }
 
     /**
-     * Stores the row with its old version. Use this only for changes that the holder of WRITE need not see: it counts versions itself.
+     * Stores the row with its old version. Use this only for changes that the holder of WRITE need
+     * not see: it counts versions itself.
      */
     public InodeRow putUnseen(NamespaceTables tables) {
         InodeRow row = build(before.attributes().version());

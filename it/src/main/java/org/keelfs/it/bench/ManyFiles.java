@@ -17,10 +17,11 @@ import java.util.Random;
 import org.keelfs.it.cluster.Shell;
 
 /**
- * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR SERVERS NODES FILES [PICTURE]}. UP is the script that starts the cluster in DIR, with so many metadata SERVERS. Each of the NODES has a replica of
- * each file. The files are made through a mount. Each has 64 MiB and one written sector. After each
- * step all processes are killed and started again, so that their caches are empty. Throws when a
- * file is missing or wrong.
+ * Measures a cluster while it grows, for scripts/scale: {@code ManyFiles UP DIR SERVERS NODES FILES
+ * [PICTURE]}. UP is the script that starts the cluster in DIR, with so many metadata SERVERS. Each
+ * of the NODES has a replica of each file. The files are made through a mount. Each has 64 MiB and
+ * one written sector. After each step all processes are killed and started again, so that their
+ * caches are empty. Throws when a file is missing or wrong.
  */
 public final class ManyFiles {
     private static final int FIRST_STEP = 10_000;
@@ -37,7 +38,7 @@ public final class ManyFiles {
     private final Path cluster;
     private final Path mount;
     private final String servers;
-private final String nodes;
+    private final String nodes;
 
     /** By the name of the figure, then by the number of files. */
     private final Map<String, Map<String, Double>> figures = new LinkedHashMap<>();
@@ -50,7 +51,7 @@ private final String nodes;
     }
 
     private ManyFiles(Path up, Path cluster, String servers, String nodes) {
-this.servers = servers;
+        this.servers = servers;
         this.nodes = nodes;
         this.up = up;
         this.cluster = cluster;
@@ -59,7 +60,7 @@ this.servers = servers;
 
     public static void main(String[] args) throws IOException {
         var run = new ManyFiles(Path.of(args[0]), Path.of(args[1]), args[2], args[3]);
-int files = Integer.parseInt(args[4]);
+        int files = Integer.parseInt(args[4]);
         run.start();
         for (int made = 0; made < files; ) {
             int next = (int) Math.min(files, Math.max(FIRST_STEP, 10L * made));
@@ -191,7 +192,9 @@ int files = Integer.parseInt(args[4]);
                         up.toString(),
                         "--dir",
                         cluster.toString(),
-                        "--metadata", servers, "--nodes",
+                        "--metadata",
+                        servers,
+                        "--nodes",
                         nodes,
                         "--replicas",
                         nodes);
@@ -221,7 +224,8 @@ int files = Integer.parseInt(args[4]);
 
     /** The most resident memory of any of these parts since its start (proc(5)). */
     private double peakMib(String parts) {
-        String script = "for pid in $(cat pid/%s.pid); do awk '/VmHWM/ {print $2}' /proc/$pid/status; done | sort -rn";
+        String script =
+                "for pid in $(cat pid/%s.pid); do awk '/VmHWM/ {print $2}' /proc/$pid/status; done | sort -rn";
         return number(script.formatted(parts)) / 1024;
     }
 

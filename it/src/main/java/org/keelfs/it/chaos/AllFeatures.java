@@ -29,7 +29,9 @@ final class AllFeatures implements AutoCloseable {
     /** An empty store, and the deleted data that one segment may keep. */
     private static final int EMPTY_DISK_MIB_MAX = 16;
 
-    /** A fault can leave orphaned chunks. They go with the node's next report, within 10 minutes. */
+    /**
+     * A fault can leave orphaned chunks. They go with the node's next report, within 10 minutes.
+     */
     private static final Duration SPACE_TIMEOUT = ChaosCluster.STEP_TIMEOUT.plusMinutes(10);
 
     private final Cluster cluster;
@@ -242,7 +244,9 @@ final class AllFeatures implements AutoCloseable {
                                                 + status.deletedChunksWaiting()
                                         == 0);
         var _ =
-                steps.await(SPACE_TIMEOUT, "a disk still has more than %d MiB".formatted(EMPTY_DISK_MIB_MAX),
+                steps.await(
+                        SPACE_TIMEOUT,
+                        "a disk still has more than %d MiB".formatted(EMPTY_DISK_MIB_MAX),
                         _ -> disks.usedMibMax() <= EMPTY_DISK_MIB_MAX);
     }
 

@@ -357,7 +357,8 @@ final class ChaosCluster {
     ClusterReport await(Duration timeout, String problem, Predicate<ClusterReport> condition) {
         var last = new AtomicReference<>(new Shell.Result("keelfs status", 0, "", ""));
         try {
-            Cluster.await(timeout,
+            Cluster.await(
+                    timeout,
                     "the status",
                     () -> {
                         workers.watch(Duration.ZERO);

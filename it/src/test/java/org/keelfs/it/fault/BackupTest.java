@@ -140,7 +140,13 @@ final class BackupTest {
             cluster.admin("snapshot", "create", "hourly").orThrow();
             cluster.shell(change, SHELL).orThrow();
             cluster.admin("snapshot", "delete", "hourly").orThrow();
-            Cluster.await(SHELL, "the deletion", () -> cluster.admin("status").output().contains("chunks 24, deleted chunks waiting 0"));
+            Cluster.await(
+                    SHELL,
+                    "the deletion",
+                    () ->
+                            cluster.admin("status")
+                                    .output()
+                                    .contains("chunks 24, deleted chunks waiting 0"));
             cluster.stop("mount1");
             cluster.kill9(SERVER);
             restore(cluster, file).orThrow();

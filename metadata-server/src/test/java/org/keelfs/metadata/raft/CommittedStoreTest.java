@@ -1,6 +1,4 @@
 package org.keelfs.metadata.raft;
-import org.keelfs.metadata.store.StoreException;
-import org.keelfs.metadata.store.StoreBudget;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -12,6 +10,8 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.metadata.store.StoreException;
 
 class CommittedStoreTest {
     @Test
@@ -25,7 +25,9 @@ class CommittedStoreTest {
 
             List<Path> files = RaftSnapshot.children(snapshot);
             var refusal = assertThrows(StoreException.class, () -> store.replace(files));
-            assertTrue(String.valueOf(refusal.getMessage()).contains("has format 999"), refusal::toString);
+            assertTrue(
+                    String.valueOf(refusal.getMessage()).contains("has format 999"),
+                    refusal::toString);
         }
         try (var store = new CommittedStore(scratch.resolve("store"), StoreBudget.SMALL)) {
             assertEquals(2, store.position());
