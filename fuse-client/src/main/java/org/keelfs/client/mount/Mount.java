@@ -45,6 +45,9 @@ public final class Mount {
      */
     private static final String UNSAVED_FILE = "unsaved";
 
+    /** The kernel ends the connection within umount(2), unless the mount has a copy. */
+    private static final Duration UNMOUNT_WAIT = Duration.ofSeconds(3);
+
     private static final Duration POLL = Duration.ofSeconds(1);
 
     private Mount() {}
@@ -164,12 +167,16 @@ public final class Mount {
     private static void unmount(FuseMount mount, ClientStack stack) {
         try {
             mount.unmount();
+            if (mount.awaitEnd(UNMOUNT_WAIT) || !mount.isMounted()) {
+                return;
+            }
+            LOG.warn("Another mount namespace, such as a container, still has the mount: programs that use it there will get errors");
         } catch (MountException e) {
             LOG.warn(
                     "{}; detaching it: programs that still use it will get errors", e.getMessage());
             mount.detach();
-            stack.flushMappedPages();
-            mount.abort();
         }
+        stack.flushMappedPages();
+        mount.abort();
     }
 }

@@ -10,7 +10,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.keelfs.config.ConfigFile;
@@ -71,6 +70,8 @@ final class AllFeatures implements AutoCloseable {
     List<ChaosJob> start(Path local) throws IOException {
         disks.mount();
         cluster.environment().put(ConfigFile.environmentName("relay"), "on");
+        // A large cache would fill during the whole run, and look like a leak.
+        cluster.environment().put(ConfigFile.environmentName("clean-cache"), "32M");
         cluster.up();
         cluster.stop("mount2");
         Files.writeString(cluster.config("mount2"), "transport: quic\n", StandardOpenOption.APPEND);
@@ -254,15 +255,15 @@ final class AllFeatures implements AutoCloseable {
     @Override
     public void close() {
         processes.values().forEach(Process::destroy);
-        for (Process process : processes.values()) {
-            var _ =
-                    process.onExit()
-                            .completeOnTimeout(
-                                    process,
-                                    ChaosWorkers.CALL_TIMEOUT.toSeconds(),
-                                    TimeUnit.SECONDS)
-                            .join();
-            var _ = process.destroyForcibly().onExit().join();
+        // Process.onExit goes by the PID, which another process may have by now.
+        try {
+            for (Process process : processes.values()) {
+                boolean _ = process.waitFor(ChaosWorkers.CALL_TIMEOUT);
+                boolean _ = process.destroyForcibly().waitFor(ChaosWorkers.CALL_TIMEOUT);
+            }
+        } catch (InterruptedException _) {
+            processes.values().forEach(Process::destroyForcibly);
+            Thread.currentThread().interrupt();
         }
     }
 }

@@ -72,6 +72,24 @@ final class MountRestartTest {
         }
     }
 
+    @Test
+    void aMountThatAContainerHasCopiedEndsInOrder() throws IOException {
+        try (Cluster cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("copied"))) {
+            // The shell waits for the end of its input, and drops the mounts of other tests.
+            String keep = "findmnt -rno TARGET -t fuse.keelfs | grep -vxF \"$0\" | xargs -r umount -cl; echo; read";
+            Process container = new ProcessBuilder("unshare", "--mount", "bash", "-c", keep, cluster.mount().toString()).start();
+            try (var _ = container.getOutputStream()) {
+                assertEquals('\n', container.getInputStream().read());
+                cluster.shell("echo unsynced > f", SHELL).orThrow();
+                cluster.stop("mount1");
+            }
+            String log = cluster.log("mount1");
+            assertTrue(log.contains("Another mount namespace") && log.contains("Unmounted"), log);
+            cluster.up();
+            assertEquals("unsynced\n", cluster.shell("cat f", SHELL).orThrow());
+        }
+    }
+
     /** As two hosts have it that were cloned from one image. */
     private static void aCopyOfALivingMountTakesAnIdentityOfItsOwn(
             Cluster cluster, String variables) throws IOException {
