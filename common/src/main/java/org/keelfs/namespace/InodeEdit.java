@@ -48,8 +48,7 @@ public final class InodeEdit {
         return this;
     }
 
-    /** Sets the ctime. */
-    public InodeEdit attributesChanged(long timeNs) {
+    InodeEdit attributesChanged(long timeNs) {
         attributes = attributes.withTimes(attributes.atimeNs(), attributes.mtimeNs(), timeNs);
         return this;
     }
@@ -92,8 +91,8 @@ public final class InodeEdit {
     }
 
     /**
-     * Stores the row with its old version. Use this only for changes that the holder of WRITE need
-     * not see: it counts versions itself.
+     * Stores the row with its old version. Use this only for changes that the attributes do not
+     * show: the holder of WRITE knows them and counts versions itself.
      */
     public InodeRow putUnseen(NamespaceTables tables) {
         InodeRow row = build(before.attributes().version());

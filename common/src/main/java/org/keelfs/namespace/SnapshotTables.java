@@ -15,9 +15,6 @@ public interface SnapshotTables {
     /** The snapshots of a volume, the oldest first. Includes those that are being deleted. */
     List<SnapshotRow> of(int volume);
 
-    /** The number of a volume's newest snapshot that is not being deleted, or 0. */
-    int newest(int volume);
-
     /** The snapshots of all volumes, by volume and age. */
     List<SnapshotRow> all();
 

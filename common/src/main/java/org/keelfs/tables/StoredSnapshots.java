@@ -78,11 +78,6 @@ final class StoredSnapshots implements SnapshotTables {
     }
 
     @Override
-    public int newest(int volume) {
-        return LayerList.of(keys, volume).livingUpTo(Integer.MAX_VALUE);
-    }
-
-    @Override
     public List<SnapshotRow> all() {
         return rows(keys, new byte[] {Keys.SNAPSHOT});
     }

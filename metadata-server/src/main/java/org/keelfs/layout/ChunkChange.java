@@ -2,7 +2,6 @@ package org.keelfs.layout;
 
 import java.util.List;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.model.Attributes;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.FileSize;
@@ -424,26 +423,7 @@ public sealed interface ChunkChange {
      */
     private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
         raiseTrimBound(
-                tables,
-                chunk.isShared() ? InodeEdit.of(file).put(tables) : apartFromSnapshot(tables, file),
-                chunk.index());
-    }
-
-    /**
-     * A writer may die between its bytes and its new mtime. The file must not pass as that of a
-     * snapshot then, so its ctime moves by 1 ns. The writer's own ctime is later.
-     */
-    private static InodeRow apartFromSnapshot(Tables tables, InodeRow file) {
-        Attributes now = file.attributes();
-        int newest = now.size() == 0 ? 0 : tables.snapshots().newest(file.volume());
-        boolean unchanged =
-                newest != 0
-                        && tables.inode(file.id().inSnapshot(newest)) instanceof InodeRow old
-                        && old.attributes().version() == now.version()
-                        && old.attributes().ctimeNs() == now.ctimeNs();
-        return unchanged
-                ? InodeEdit.of(file).attributesChanged(now.ctimeNs() + 1).putUnseen(tables)
-                : file;
+                tables, chunk.isShared() ? InodeEdit.of(file).put(tables) : file, chunk.index());
     }
 
     /** The writer may store bytes up to the end of the chunk before it tells a size. */

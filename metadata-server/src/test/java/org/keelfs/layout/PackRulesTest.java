@@ -2,7 +2,6 @@ package org.keelfs.layout;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -139,17 +138,6 @@ final class PackRulesTest {
         chmod(0666);
         tables.putChunk(chunk.frozen());
         assertRefused(Errno.EPERM, WRITER);
-    }
-
-    /** The writer may die before it sends a new mtime. */
-    @Test
-    void aFileThatIsWrittenAfterASnapshotHasAnotherCtime() {
-        tables.snapshots().add(new SnapshotRow(1, 1, "s", 0, false, false, new byte[0]));
-        assertNotNull(new ChunkChange.Copy(FILE, 0, CHUNK, EPOCH + 1, EPOCH + 2, 9).apply(tables));
-        Attributes old = Objects.requireNonNull(tables.inode(FILE.inSnapshot(1))).attributes();
-        Attributes live = Objects.requireNonNull(tables.inode(FILE)).attributes();
-        assertTrue(live.ctimeNs() > old.ctimeNs());
-        assertEquals(old.version(), live.version(), "the writer counts the versions");
     }
 
     @Test

@@ -1,4 +1,7 @@
 package org.keelfs.cli.transfer;
+import org.keelfs.base.FsException;
+import org.keelfs.base.Errno;
+import org.keelfs.client.pack.Packer;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -9,13 +12,13 @@ import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
 /** Compares two files of a volume, live or old. Thread-safe. */
-record FileComparison(VolumeTree tree) {
+record FileComparison(VolumeTree tree, Packer chunks) {
     private static final int BLOCK_BYTES = 256 << 10;
 
     /**
      * Whether both are one inode that has not changed. Writes to a shared device change no time.
      */
-    static boolean isUntouched(Attributes one, Attributes other) {
+    private static boolean isUntouched(Attributes one, Attributes other) {
         return one.inode().live().equals(other.inode().live())
                 && one.ctimeNs() == other.ctimeNs()
                 && one.version() == other.version()
@@ -29,7 +32,7 @@ record FileComparison(VolumeTree tree) {
      * @param bytesMax larger files are not read
      */
     boolean hasSameContents(Attributes one, Attributes other, long bytesMax) {
-        if (isUntouched(one, other)) {
+        if (isUntouched(one, other) && shareAllChunks(one, other)) {
             return true;
         }
         if (one.type() != other.type()
@@ -48,6 +51,19 @@ record FileComparison(VolumeTree tree) {
                             tree.files().readLink(tree.call(), other.inode()));
             default -> true;
         };
+    }
+
+    /** Bytes change before the inode does, and their mount may die in between. */
+    private boolean shareAllChunks(Attributes one, Attributes other) {
+        try {
+            return !one.isRegular() || one.size() == 0 || chunks.shareAllChunks(tree.call(), one.inode(), other.inode());
+        } catch (FsException e) {
+            // A caller who may not read the file learns only what the inode shows.
+            if (e.errno() == Errno.EACCES) {
+                return true;
+            }
+            throw e;
+        }
     }
 
     private boolean hasSameBytes(Attributes one, Attributes other) {

@@ -39,7 +39,8 @@ final class TreeRestore implements AutoCloseable {
     private final VolumeTree old;
     private final RestoreOrder order;
     private final TransferReport report;
-    private final FileRestore files;
+    private final FileComparison comparison;
+private final FileRestore files;
     private final ExecutorService workers =
             Executors.newFixedThreadPool(
                     WORKERS, Thread.ofPlatform().daemon().name("keelfs-restore-", 1).factory());
@@ -66,7 +67,8 @@ final class TreeRestore implements AutoCloseable {
         this.live = old.below(InodeId.ROOT);
         this.order = order;
         this.report = report;
-        this.files = new FileRestore(session, live, order, report);
+        this.comparison = new FileComparison(live, session.packer());
+this.files = new FileRestore(session, live, order, report);
     }
 
     /** Reports each entry that is left out. Throws what must end the restore. */
@@ -282,7 +284,7 @@ final class TreeRestore implements AutoCloseable {
     }
 
     private void finish(DirectoryPair pair) {
-        if (!new FileComparison(live).hasSameAttributes(pair.old(), live.attributes(pair.live()))) {
+        if (!comparison.hasSameAttributes(pair.old(), live.attributes(pair.live()))) {
             files.setAttributesIfOwner(pair.old(), pair.live(), pair.path());
         }
     }

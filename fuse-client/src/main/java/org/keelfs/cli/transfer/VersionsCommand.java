@@ -86,7 +86,8 @@ public final class VersionsCommand implements Callable<Integer> {
 
     private static List<ListedVersion> list(VolumeSession session, EntryPath path) {
         var tree = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
-        var names = new ArrayList<@Nullable String>();
+        var comparison = new FileComparison(tree, session.packer());
+var names = new ArrayList<@Nullable String>();
         session.snapshots().list(false).getSnapshotsList().stream()
                 .filter(each -> !each.getDeleting())
                 .forEach(each -> names.add(each.getName()));
@@ -104,7 +105,7 @@ public final class VersionsCommand implements Callable<Integer> {
                     continue;
                 }
                 Attributes found = find(tree.below(root.inode()), path);
-                String change = change(new FileComparison(tree), last, found);
+                String change = change(comparison, last, found);
                 if (change != null) {
                     versions.add(
                             new ListedVersion(

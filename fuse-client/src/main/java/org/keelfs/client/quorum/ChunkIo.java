@@ -1,4 +1,5 @@
 package org.keelfs.client.quorum;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -333,10 +334,9 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Indexes of existing chunks from this one on, ascending, at most {@code limit}. A shorter list
-     * means that there are no more. One call to the metadata server, however large the holes are.
+     * Indexes and ids of the chunks from this index on, at most {@code limit}. Fewer: there are no more. One call to the metadata server, however large the holes are.
      */
-    public CompletableFuture<List<Long>> find(InodeId inode, long fromIndex, int limit) {
+    public CompletableFuture<Layout> find(InodeId inode, long fromIndex, int limit) {
         return opener.find(inode, fromIndex, limit);
     }
 

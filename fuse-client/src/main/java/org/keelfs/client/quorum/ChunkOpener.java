@@ -277,7 +277,7 @@ final class ChunkOpener {
     }
 
     /** See {@link ChunkIo#find}. */
-    CompletableFuture<List<Long>> find(InodeId inode, long fromIndex, int limit) {
+    CompletableFuture<Layout> find(InodeId inode, long fromIndex, int limit) {
         var want =
                 LayoutWant.newBuilder()
                         .setInode(inode.value())
@@ -291,7 +291,7 @@ final class ChunkOpener {
                             if (answer.getErrno() != 0) {
                                 throw refused(answer, "no map of " + inode);
                             }
-                            return answer.getFoundList();
+                            return answer;
                         });
     }
 

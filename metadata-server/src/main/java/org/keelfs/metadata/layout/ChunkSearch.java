@@ -23,10 +23,10 @@ final class ChunkSearch {
     }
 
     /**
-     * Indexes of the chunks from the wanted index on. A short list means that there are no more. A
+     * The chunks from the wanted index on. A short list means that there are no more. A
      * full list may include removed chunks, whose layouts say "absent".
      */
-    static List<Long> find(Tables tables, LayoutWant want) {
+    static List<ChunkMapEntry> find(Tables tables, LayoutWant want) {
         InodeId inode = new InodeId(want.getInode());
         long from = want.getChunkIndex();
         int limit = Math.clamp(want.getFind(), 1, MessageLimits.FOUND_CHUNKS_MAX);
@@ -39,7 +39,7 @@ final class ChunkSearch {
             }
             from = present.isEmpty() && !found.isEmpty() ? found.getLast().index() + 1 : -1;
         }
-        return found.stream().map(ChunkMapEntry::index).toList();
+        return found;
     }
 
     /**

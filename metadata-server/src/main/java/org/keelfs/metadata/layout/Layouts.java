@@ -198,9 +198,12 @@ public final class Layouts {
         if (refused == null && !allows(asker.rights(), inode, SessionPermissions.Use.READ)) {
             refused = Errno.EACCES;
         }
-        return refused == null
-                ? base(want).addAllFound(log.read(tables -> ChunkSearch.find(tables, want))).build()
-                : refusal(want, refused);
+        if (refused != null) {
+            return refusal(want, refused);
+        }
+        var answer = base(want);
+        log.read(tables -> ChunkSearch.find(tables, want)).forEach(each -> answer.addFound(each.index()).addFoundChunks(each.chunk().value()));
+        return answer.build();
     }
 
     private boolean allows(SessionRights rights, InodeId inode, SessionPermissions.Use use) {
