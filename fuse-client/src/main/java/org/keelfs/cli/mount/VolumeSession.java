@@ -30,6 +30,7 @@ import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.pack.SharedChunks;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -288,6 +289,11 @@ public final class VolumeSession implements AutoCloseable {
     /** Gives a file the chunks of another one, which is not shorter. */
     public void cloneFile(InodeId source, InodeId target) {
         stack.checked().cloneFile(call, source, target);
+    }
+
+    /** Tells which files share their chunks. */
+    public SharedChunks sharedChunks() {
+        return stack.sharedChunks();
     }
 
     /** Tells the metadata server what a packer does, for the dashboard. */

@@ -1,18 +1,18 @@
 package org.keelfs.cli.transfer;
-import org.keelfs.base.FsException;
-import org.keelfs.base.Errno;
-import org.keelfs.client.pack.Packer;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.SortedMap;
 import java.util.function.LongPredicate;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.pack.SharedChunks;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
 /** Compares two files of a volume, live or old. Thread-safe. */
-record FileComparison(VolumeTree tree, Packer chunks) {
+record FileComparison(VolumeTree tree, SharedChunks chunks) {
     private static final int BLOCK_BYTES = 256 << 10;
 
     /**
@@ -56,7 +56,9 @@ record FileComparison(VolumeTree tree, Packer chunks) {
     /** Bytes change before the inode does, and their mount may die in between. */
     private boolean shareAllChunks(Attributes one, Attributes other) {
         try {
-            return !one.isRegular() || one.size() == 0 || chunks.shareAllChunks(tree.call(), one.inode(), other.inode());
+            return !one.isRegular()
+                    || one.size() == 0
+                    || chunks.areAllShared(tree.call(), one.inode(), other.inode());
         } catch (FsException e) {
             // A caller who may not read the file learns only what the inode shows.
             if (e.errno() == Errno.EACCES) {

@@ -57,7 +57,7 @@ final class FileRestore {
         this.call = tree.call();
         this.order = order;
         this.attributes = new AttributeWriter(tree, report);
-        this.comparison = new FileComparison(tree, session.packer());
+        this.comparison = new FileComparison(tree, session.sharedChunks());
     }
 
     @Nullable Attributes find(LiveName name) {

@@ -40,7 +40,7 @@ final class TreeRestore implements AutoCloseable {
     private final RestoreOrder order;
     private final TransferReport report;
     private final FileComparison comparison;
-private final FileRestore files;
+    private final FileRestore files;
     private final ExecutorService workers =
             Executors.newFixedThreadPool(
                     WORKERS, Thread.ofPlatform().daemon().name("keelfs-restore-", 1).factory());
@@ -67,8 +67,8 @@ private final FileRestore files;
         this.live = old.below(InodeId.ROOT);
         this.order = order;
         this.report = report;
-        this.comparison = new FileComparison(live, session.packer());
-this.files = new FileRestore(session, live, order, report);
+        this.comparison = new FileComparison(live, session.sharedChunks());
+        this.files = new FileRestore(session, live, order, report);
     }
 
     /** Reports each entry that is left out. Throws what must end the restore. */

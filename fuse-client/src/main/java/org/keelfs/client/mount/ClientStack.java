@@ -38,6 +38,7 @@ import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.Packer;
+import org.keelfs.client.pack.SharedChunks;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
@@ -378,6 +379,10 @@ public final class ClientStack implements AutoCloseable {
     public Packer packer() {
         return new Packer(
                 blockParts.io(), keeper.keys(), vfs.packed(), new SessionPacks(session), blocking);
+    }
+
+    public SharedChunks sharedChunks() {
+        return new SharedChunks(blockParts.io(), vfs.packed());
     }
 
     public VolumeSnapshots snapshots() {

@@ -1,6 +1,4 @@
 package org.keelfs.client.pack;
-import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.proto.MetadataProto.Layout;
 
 import com.google.protobuf.ByteString;
 import java.security.MessageDigest;
@@ -116,26 +114,8 @@ public final class Packer implements AutoCloseable {
      * at most, is the last one.
      */
     public List<Long> chunks(Call call, InodeId inode, long first, int limit) {
-        return find(call, inode, first, limit).getFoundList();
-    }
-
-    /** Whether two files, live or old, have the same chunks in the same positions. */
-    public boolean shareAllChunks(Call call, InodeId one, InodeId other) {
-        for (long first = 0; ; ) {
-            Layout left = find(call, one, first, MessageLimits.FOUND_CHUNKS_MAX);
-            Layout right = find(call, other, first, MessageLimits.FOUND_CHUNKS_MAX);
-            if (!left.getFoundList().equals(right.getFoundList()) || !left.getFoundChunksList().equals(right.getFoundChunksList())) {
-                return false;
-            }
-            if (left.getFoundCount() < MessageLimits.FOUND_CHUNKS_MAX) {
-                return true;
-            }
-            first = left.getFoundList().getLast() + 1;
-        }
-    }
-
-    private Layout find(Call call, InodeId inode, long first, int limit) {
-        return files.underLease(call, inode, id -> PackParts.await(io.find(id, first, limit)));
+        return files.underLease(call, inode, id -> PackParts.await(io.find(id, first, limit)))
+                .getFoundList();
     }
 
     private record Found(ChunkPosition at, WantAnswer answer) {}

@@ -162,6 +162,24 @@ final class BackupTest {
     }
 
     @Test
+    void aRestoreFromASnapshotUndoesAWriteThatLeftNoMtime() {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+            write(cluster, "old");
+            cluster.admin("snapshot", "create", "good").orThrow();
+            // O_RDWR | O_DSYNC. A close would send the mtime.
+            String crash = "perl -e 'sysopen F, q(old/1), 010002; syswrite F, 0 x 99; kill 9, %d'";
+            var _ = cluster.shell(crash.formatted(cluster.pid("mount1").orElseThrow()), SHELL);
+            Cluster.await(SHELL, "the mount to end", () -> cluster.pid("mount1").isEmpty());
+            cluster.up();
+
+            assertTrue(cluster.admin("versions", "/old/1").orThrow().contains("contents"));
+            assertFalse(cluster.admin("versions", "/old/2").orThrow().contains("contents"));
+            cluster.admin("restore", "/old", "--from", "good").orThrow();
+            check(cluster, "old");
+        }
+    }
+
+    @Test
     void aRefusedCommandChangesNothing() throws IOException {
         try (Cluster cluster = builder().start(directory.resolve("run"))) {
             Path file = backup(cluster);
