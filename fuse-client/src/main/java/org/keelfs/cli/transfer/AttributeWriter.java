@@ -131,6 +131,8 @@ final class AttributeWriter {
         names.addAll(entry.xattrs().keySet());
         names.addAll(keepsOthers ? List.of() : present);
         names.remove(Xattrs.IMPORT_STATE);
+        // The rules are a setting of the volume, like its quotas.
+        names.remove(Xattrs.PACK_RULES);
         for (Name name : names) {
             byte[] value = entry.xattrs().get(name);
             try {

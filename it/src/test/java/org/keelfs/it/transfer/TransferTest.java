@@ -135,6 +135,16 @@ final class TransferTest {
         """);
     }
 
+    @Test
+    void anImportLeavesPackRulesOut() throws IOException {
+        run("mkdir \"$LOCAL/ruled\"; setfattr -n security.keelfs.pack -v '[]' \"$LOCAL/ruled\"");
+        try (var host = new TransferHost(cluster, "main")) {
+            host.importer(host.files, TransferHost.ROOT, "unruled")
+                    .fromDirectory(directory.resolve("ruled"));
+        }
+        assertEquals("", run("getfattr -d -m security.keelfs unruled"));
+    }
+
     /**
      * @param entries each a type of tar, a path, and the target of a link or the text of a file
      */
