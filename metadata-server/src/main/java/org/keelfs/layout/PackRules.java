@@ -42,10 +42,7 @@ public class PackRules {
             ChunkPosition at,
             @Nullable ChunkId chunk,
             long epoch) {
-        FsException.require(
-                !Restores.isPending(tables),
-                Errno.EBUSY,
-                "the metadata is restored: run `keelfs fsck --repair` first");
+        requireNoRestore(Restores.isPending(tables));
         InodeRow file = tables.inode(at.inode());
         if (file == null) {
             throw new FsException(Errno.ESTALE, "the file is deleted");
@@ -137,5 +134,13 @@ public class PackRules {
                         new ChunkId(tables.draw(Counter.CHUNK)), pack, 1, at.inode(), at.index()));
         ChunkChange.raiseTrimBound(
                 tables, Objects.requireNonNull(tables.inode(at.inode())), at.index());
+    }
+
+    /** Throws EBUSY while a restore of the metadata is pending. */
+    public static void requireNoRestore(boolean pending) {
+        FsException.require(
+                !pending,
+                Errno.EBUSY,
+                "the metadata is restored: run `keelfs fsck --repair` first");
     }
 }

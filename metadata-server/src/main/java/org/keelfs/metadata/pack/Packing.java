@@ -41,6 +41,7 @@ import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
 import org.keelfs.namespace.QuotaBound;
+import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.Tables;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.PackCodec;
@@ -120,6 +121,7 @@ public final class Packing {
 
     /** Answers a BEGIN_PACK that only checks. */
     public void requireNodes(ErasureCode code) {
+        PackRules.requireNoRestore(log.read(Restores::isPending));
         var _ = place(code, 0);
     }
 
