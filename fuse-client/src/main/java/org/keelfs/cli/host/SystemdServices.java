@@ -41,7 +41,7 @@ public final class SystemdServices implements Services {
             command("chgrp", "keelfs", server.config().toString());
         }
         if (!server.store().startsWith(home)) {
-            allow(unit, server.store());
+            allow(unit, server.store(), user);
         }
         command("systemctl", "enable", "--now", unit);
         started.put(server, unit);
@@ -54,12 +54,20 @@ public final class SystemdServices implements Services {
     }
 
     /** Lets a unit write to its disk only, and start only when the disk is mounted. */
-    private static void allow(String unit, Path store) throws IOException, InterruptedException {
+    private static void allow(String unit, Path store, String owner)
+            throws IOException, InterruptedException {
+        // A new disk lacks the directory. The server then starts, and says what it needs.
+        String text =
+                """
+                [Unit]
+                RequiresMountsFor=%1$s
+                [Service]
+                ExecStartPre=+/bin/sh -c 'test -d "$$0" || install -d -m 700 -o %2$s "$$0"' %1$s
+                ReadWritePaths=-%1$s
+                """;
         Path directory = Files.createDirectories(UNITS.resolve(unit + ".d"));
         Files.writeString(
-                directory.resolve("disk.conf"),
-                "[Unit]%nRequiresMountsFor=%s%n[Service]%nReadWritePaths=%s%n"
-                        .formatted(store, store));
+                directory.resolve("disk.conf"), text.formatted(store, owner.replace(":", " -g ")));
         command("systemctl", "daemon-reload");
     }
 

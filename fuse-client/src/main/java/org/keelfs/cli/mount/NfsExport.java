@@ -1,13 +1,17 @@
 package org.keelfs.cli.mount;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.host.SystemdServices;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -29,6 +33,8 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
     private static final Path SERVER = DIRECTORY.resolve("nfs.conf");
     private static final Path UNITS = Path.of("/etc/systemd/system");
     private static final int ID_MAX = 65_535;
+    private static final int NFS_PORT = 2049;
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
     private static final String UNIT = "keelfs-nfs.service";
 
     /**
@@ -55,7 +61,7 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
     private static final String HEAD =
             """
             # Made by `keelfs nfs`, which makes it anew with each change.
-            NFS_CORE_PARAM { Protocols = 3, 4; MNT_Port = 20048; Enable_NLM = false; Enable_RQUOTA = false; }
+            NFS_CORE_PARAM { Protocols = 3, 4; MNT_Port = 20048; Enable_NLM = false; Enable_RQUOTA = false; Allow_Set_Io_Flusher_Fail = true; }
             NFSv4 { RecoveryBackend = fs; RecoveryRoot = /var/lib/keelfs/nfs; Only_Numeric_Owners = true; }
             """;
 
@@ -149,6 +155,27 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
         Files.writeString(bound, units);
         SystemdServices.command("systemctl", "daemon-reload");
         SystemdServices.command("systemctl", exports.isEmpty() ? "stop" : "restart", UNIT);
+        if (!exports.isEmpty()) {
+            awaitServer();
+        }
+    }
+
+    /** A server that fails at its start is started again and again, so systemd reports no error. */
+    private static void awaitServer() throws InterruptedException {
+        long deadlineNs = System.nanoTime() + START_TIMEOUT.toNanos();
+        while (true) {
+            try (var _ = new Socket(InetAddress.getLoopbackAddress(), NFS_PORT)) {
+                return;
+            } catch (IOException _) {
+                if (System.nanoTime() - deadlineNs > 0) {
+                    throw new CliException(
+                            ExitCode.FAILURE,
+                            "the exports are recorded, but the NFS server does not start: journalctl -u "
+                                    + UNIT);
+                }
+                AdminConnection.pause();
+            }
+        }
     }
 
     /** The server ends with a mount, and starts when the volume is mounted again. */
