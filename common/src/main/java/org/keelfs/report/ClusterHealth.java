@@ -292,6 +292,12 @@ public record ClusterHealth(StatusReply status) {
         }
     }
 
+    /** Whether the node runs with another disk. */
+    private boolean hasSuccessor(NodeStatus node) {
+        return status.getNodesList().stream()
+                .anyMatch(other -> other.getAlive() && other.getName().equals(node.getName()));
+    }
+
     private void addNode(List<Concern> all, NodeStatus node) {
         String name = "node %d (%s)".formatted(node.getNode(), node.getName());
         boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
@@ -303,7 +309,13 @@ public record ClusterHealth(StatusReply status) {
                             .formatted(
                                     name,
                                     Units.time(Duration.ofMillis(node.getSilentMs())),
-                                    drainedAndOff ? "remove it" : "replace its disk");
+                                    drainedAndOff
+                                            ? "remove it"
+                                            : hasSuccessor(node)
+                                                    ? "give up its old store with `keelfs node remove --id "
+                                                            + node.getNode()
+                                                            + "`"
+                                                    : "replace its disk");
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         }
         addPort(all, name, node);

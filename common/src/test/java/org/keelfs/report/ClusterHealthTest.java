@@ -132,6 +132,13 @@ final class ClusterHealthTest {
     }
 
     @Test
+    void aReplacedDiskNeedsNoReplacement() {
+        status.addNodes(NodeStatus.newBuilder().setNode(4).setName("a").setState(NodeState.SILENT));
+        status.addNodes(NodeStatus.newBuilder().setNode(5).setName("a").setAlive(true));
+        assertTrue(health().attention().getFirst().endsWith("`keelfs node remove --id 4`"));
+    }
+
+    @Test
     void findsTheNodeWhoseDiskIsSlowerThanTheOthers() {
         var node = NodeStatus.newBuilder().setName("n").setAlive(true);
         for (int i = 1; i <= 4; i++) {

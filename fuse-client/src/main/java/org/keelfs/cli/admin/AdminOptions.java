@@ -72,6 +72,13 @@ public final class AdminOptions {
     }
 
     AdminConfig load() {
+        if (!isGiven() && Files.notExists(paths().admin())) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "there is no "
+                            + paths().admin()
+                            + ": run this command on a host with a metadata server, or give --dir");
+        }
         return ConfigFile.load(config == null ? paths().admin() : config, AdminConfig.class);
     }
 

@@ -208,8 +208,6 @@ final class ClusterJoin implements Callable<Integer> {
         if (newServer != null) {
             newServer.install(admitted, invitation.secret());
         }
-        String cluster = CertificateAuthority.clusterOf(authority);
-        System.err.println(("this host has joined the cluster " + cluster).strip());
         if (newClient) {
             String name = keep(files, reply, reply.getClientCertificate(), clientKey);
             files.password(invitation.secret().decrypt(reply.getPassword().toByteArray()));
@@ -219,8 +217,15 @@ final class ClusterJoin implements Callable<Integer> {
                     name,
                     admitted.leader(),
                     ConfigFiles.rackLine(options.rack));
-            System.err.printf(
-                    "to mount the volume: keelfs mount %s DIRECTORY%n", reply.getVolume());
+        }
+        String cluster = CertificateAuthority.clusterOf(authority);
+        System.err.println(("this host has joined the cluster " + cluster).strip());
+        if (newClient) {
+            String command =
+                    Files.exists(Path.of("/sbin/mount.keelfs"))
+                            ? "mount -t keelfs"
+                            : "keelfs mount";
+            System.err.printf("to mount the volume: %s %s DIRECTORY%n", command, reply.getVolume());
         }
     }
 

@@ -17,6 +17,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.client.mount.MountConfig;
+import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.DaemonProcess;
 import org.slf4j.Logger;
@@ -99,6 +100,14 @@ public final class MountCommand implements Callable<Integer> {
         } else if (config == null && Files.exists(paths.client())) {
             settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
+        } else if (config == null
+                && options.stream().noneMatch(each -> each.startsWith("metadata-port"))
+                && System.getenv(ConfigFile.environmentName("metadata-port")) == null) {
+            throw new CliException(
+                    ExitCode.USAGE,
+                    "you are not logged in, and there is no "
+                            + paths.client()
+                            + ": run `keelfs login` or `keelfs cluster join --client`, or give --config");
         } else {
             settings = new ClientSettings(config);
         }

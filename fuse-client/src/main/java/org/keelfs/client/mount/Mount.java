@@ -170,7 +170,8 @@ public final class Mount {
             if (mount.awaitEnd(UNMOUNT_WAIT) || !mount.isMounted()) {
                 return;
             }
-            LOG.warn("Another mount namespace, such as a container, still has the mount: programs that use it there will get errors");
+            LOG.warn(
+                    "Another mount namespace, such as a container, still has the mount: programs that use it there will get errors");
         } catch (MountException e) {
             LOG.warn(
                     "{}; detaching it: programs that still use it will get errors", e.getMessage());

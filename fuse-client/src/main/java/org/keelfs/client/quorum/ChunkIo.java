@@ -1,5 +1,4 @@
 package org.keelfs.client.quorum;
-import org.keelfs.wire.proto.MetadataProto.Layout;
 
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -38,6 +37,7 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.Layout;
 
 /**
  * Reads and writes encrypted runs of chunks over quorums. It knows the chunks of this mount, and
@@ -334,7 +334,8 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Indexes and ids of the chunks from this index on, at most {@code limit}. Fewer: there are no more. One call to the metadata server, however large the holes are.
+     * Indexes and ids of the chunks from this index on, at most {@code limit}. Fewer: there are no
+     * more. One call to the metadata server, however large the holes are.
      */
     public CompletableFuture<Layout> find(InodeId inode, long fromIndex, int limit) {
         return opener.find(inode, fromIndex, limit);

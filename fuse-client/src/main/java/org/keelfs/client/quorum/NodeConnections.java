@@ -196,14 +196,13 @@ public final class NodeConnections implements AutoCloseable {
                 failure = dialed.link.quicFailure();
             }
             names.add(
-                    node
-                            + (dialed == null
-                                    ? ""
-                                    : " at "
-                                            + Endpoints.of(dialed.host, dialed.port)
-                                            + " ("
-                                            + dialed.name
-                                            + ")"));
+                    dialed == null
+                            ? node.toString()
+                            : "node %d (%s) at %s"
+                                    .formatted(
+                                            node.value(),
+                                            dialed.name,
+                                            Endpoints.of(dialed.host, dialed.port)));
         }
         return String.join(", ", names) + (failure == null ? "" : " [" + failure + "]");
     }

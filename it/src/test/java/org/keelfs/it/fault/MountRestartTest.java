@@ -74,17 +74,28 @@ final class MountRestartTest {
 
     @Test
     void aMountThatAContainerHasCopiedEndsInOrder() throws IOException {
-        try (Cluster cluster = Cluster.builder().nodes(1).replicas(1).start(directory.resolve("copied"))) {
+        try (Cluster cluster =
+                Cluster.builder().nodes(1).replicas(1).start(directory.resolve("copied"))) {
             // The shell waits for the end of its input, and drops the mounts of other tests.
-            String keep = "findmnt -rno TARGET -t fuse.keelfs | grep -vxF \"$0\" | xargs -r umount -cl; echo; read";
-            Process container = new ProcessBuilder("unshare", "--mount", "bash", "-c", keep, cluster.mount().toString()).start();
+            String keep =
+                    "findmnt -rno TARGET -t fuse.keelfs | grep -vxF \"$0\" | xargs -r umount -cl; echo; read";
+            Process container =
+                    new ProcessBuilder(
+                                    "unshare",
+                                    "--mount",
+                                    "bash",
+                                    "-c",
+                                    keep,
+                                    cluster.mount().toString())
+                            .start();
             try (var _ = container.getOutputStream()) {
                 assertEquals('\n', container.getInputStream().read());
                 cluster.shell("echo unsynced > f", SHELL).orThrow();
                 cluster.stop("mount1");
             }
             String log = cluster.log("mount1");
-            assertTrue(log.contains("Another mount namespace") && log.contains("Unmounted"), log);
+            assertTrue(log.contains("Another mount namespace"), log);
+            assertFalse(log.contains("Gave up"), log);
             cluster.up();
             assertEquals("unsynced\n", cluster.shell("cat f", SHELL).orThrow());
         }

@@ -23,8 +23,8 @@ final class ChunkSearch {
     }
 
     /**
-     * The chunks from the wanted index on. A short list means that there are no more. A
-     * full list may include removed chunks, whose layouts say "absent".
+     * The chunks from the wanted index on. A short list means that there are no more. A full list
+     * may include removed chunks, whose layouts say "absent".
      */
     static List<ChunkMapEntry> find(Tables tables, LayoutWant want) {
         InodeId inode = new InodeId(want.getInode());

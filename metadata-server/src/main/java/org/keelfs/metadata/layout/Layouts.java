@@ -202,7 +202,9 @@ public final class Layouts {
             return refusal(want, refused);
         }
         var answer = base(want);
-        log.read(tables -> ChunkSearch.find(tables, want)).forEach(each -> answer.addFound(each.index()).addFoundChunks(each.chunk().value()));
+        log.read(tables -> ChunkSearch.find(tables, want))
+                .forEach(
+                        each -> answer.addFound(each.index()).addFoundChunks(each.chunk().value()));
         return answer.build();
     }
 
