@@ -122,6 +122,16 @@ final class PackageTest {
             keelfs get small - | grep -x small
             keelfs ls | grep small
             keelfs fsck
+            # A node on a new disk starts, and says what it needs.
+            systemctl stop keelfs-node@3
+            mv /disk3/keelfs /disk3/away
+            systemctl start --no-block keelfs-node@3
+            timeout 60 sh -c 'until journalctl -u keelfs-node@3 | grep "Is the disk mounted"; do sleep 1; done'
+            systemctl stop keelfs-node@3
+            rm -r /disk3/keelfs
+            mv /disk3/away /disk3/keelfs
+            systemctl reset-failed
+            systemctl start keelfs-node@3
             systemctl is-active keelfs-pack.timer
             systemctl start keelfs-pack.service
             systemctl is-active keelfs-backup.timer
