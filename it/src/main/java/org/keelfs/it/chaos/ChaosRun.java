@@ -179,7 +179,7 @@ final class ChaosRun {
                 try (Stream<String> lines = Files.lines(log, StandardCharsets.ISO_8859_1)) {
                     lines.filter(
                                     line ->
-                                            line.contains(" ERROR ")
+                                            line.matches("\\S+ ERROR .*")
                                                     || line.contains("AssertionError"))
                             .filter(line -> !steps.explains(name.replace(".log", ""), line))
                             .limit(LOGGED_ERRORS_MAX)
