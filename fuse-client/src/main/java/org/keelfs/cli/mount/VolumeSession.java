@@ -29,8 +29,8 @@ import org.keelfs.client.block.BlockDevices;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.VolumeSnapshots;
+import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.client.pack.Packer;
-import org.keelfs.client.pack.SharedChunks;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -292,8 +292,8 @@ public final class VolumeSession implements AutoCloseable {
     }
 
     /** Tells which files share their chunks. */
-    public SharedChunks sharedChunks() {
-        return stack.sharedChunks();
+    public ChunkMapComparison chunkMaps() {
+        return stack.chunkMaps();
     }
 
     /** Tells the metadata server what a packer does, for the dashboard. */

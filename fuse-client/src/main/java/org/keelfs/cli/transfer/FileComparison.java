@@ -7,12 +7,12 @@ import java.util.function.LongPredicate;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.api.OpenFlags;
-import org.keelfs.client.pack.SharedChunks;
+import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Name;
 
 /** Compares two files of a volume, live or old. Thread-safe. */
-record FileComparison(VolumeTree tree, SharedChunks chunks) {
+record FileComparison(VolumeTree tree, ChunkMapComparison chunks) {
     private static final int BLOCK_BYTES = 256 << 10;
 
     /**

@@ -57,7 +57,7 @@ final class FileRestore {
         this.call = tree.call();
         this.order = order;
         this.attributes = new AttributeWriter(tree, report);
-        this.comparison = new FileComparison(tree, session.sharedChunks());
+        this.comparison = new FileComparison(tree, session.chunkMaps());
     }
 
     @Nullable Attributes find(LiveName name) {

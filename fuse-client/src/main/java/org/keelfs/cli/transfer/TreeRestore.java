@@ -67,7 +67,7 @@ final class TreeRestore implements AutoCloseable {
         this.live = old.below(InodeId.ROOT);
         this.order = order;
         this.report = report;
-        this.comparison = new FileComparison(live, session.sharedChunks());
+        this.comparison = new FileComparison(live, session.chunkMaps());
         this.files = new FileRestore(session, live, order, report);
     }
 

@@ -86,7 +86,7 @@ public final class VersionsCommand implements Callable<Integer> {
 
     private static List<ListedVersion> list(VolumeSession session, EntryPath path) {
         var tree = new VolumeTree(session.fileSystem(), session.call(), InodeId.ROOT);
-        var comparison = new FileComparison(tree, session.sharedChunks());
+        var comparison = new FileComparison(tree, session.chunkMaps());
         var names = new ArrayList<@Nullable String>();
         session.snapshots().list(false).getSnapshotsList().stream()
                 .filter(each -> !each.getDeleting())

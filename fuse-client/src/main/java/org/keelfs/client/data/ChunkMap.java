@@ -27,7 +27,7 @@ final class ChunkMap {
     /** At most {@link #CHUNKS_MAX} indexes from this one on. A shorter list ends the file. */
     List<Long> find(InodeId inode, long fromIndex, long deadlineNs) {
         return waits.await(io.find(inode, fromIndex, CHUNKS_MAX), deadlineNs, "map of " + inode)
-                .getFoundList();
+                .indexes();
     }
 
     /** The sector indexes {@code [from, end)} that may lie in chunks, ascending. */

@@ -37,8 +37,8 @@ import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.meta.SessionConfig;
 import org.keelfs.client.meta.SessionListener;
 import org.keelfs.client.namespace.NamespaceWriter;
+import org.keelfs.client.pack.ChunkMapComparison;
 import org.keelfs.client.pack.Packer;
-import org.keelfs.client.pack.SharedChunks;
 import org.keelfs.client.quorum.ChunkIo;
 import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
@@ -381,8 +381,8 @@ public final class ClientStack implements AutoCloseable {
                 blockParts.io(), keeper.keys(), vfs.packed(), new SessionPacks(session), blocking);
     }
 
-    public SharedChunks sharedChunks() {
-        return new SharedChunks(blockParts.io(), vfs.packed());
+    public ChunkMapComparison chunkMaps() {
+        return new ChunkMapComparison(blockParts.io(), vfs.packed());
     }
 
     public VolumeSnapshots snapshots() {

@@ -115,7 +115,7 @@ public final class Packer implements AutoCloseable {
      */
     public List<Long> chunks(Call call, InodeId inode, long first, int limit) {
         return files.underLease(call, inode, id -> PackParts.await(io.find(id, first, limit)))
-                .getFoundList();
+                .indexes();
     }
 
     private record Found(ChunkPosition at, WantAnswer answer) {}

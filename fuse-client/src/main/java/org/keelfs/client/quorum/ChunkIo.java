@@ -37,7 +37,6 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.wire.MessageLimits;
-import org.keelfs.wire.proto.MetadataProto.Layout;
 
 /**
  * Reads and writes encrypted runs of chunks over quorums. It knows the chunks of this mount, and
@@ -334,10 +333,10 @@ public final class ChunkIo implements AutoCloseable {
     }
 
     /**
-     * Indexes and ids of the chunks from this index on, at most {@code limit}. Fewer: there are no
-     * more. One call to the metadata server, however large the holes are.
+     * The chunks from this index on, at most {@code limit}. Fewer: there are no more. One call to
+     * the metadata server, however large the holes are.
      */
-    public CompletableFuture<Layout> find(InodeId inode, long fromIndex, int limit) {
+    public CompletableFuture<ChunkMapPage> find(InodeId inode, long fromIndex, int limit) {
         return opener.find(inode, fromIndex, limit);
     }
 

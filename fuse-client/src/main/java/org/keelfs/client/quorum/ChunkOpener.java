@@ -2,6 +2,7 @@ package org.keelfs.client.quorum;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -277,7 +278,7 @@ final class ChunkOpener {
     }
 
     /** See {@link ChunkIo#find}. */
-    CompletableFuture<Layout> find(InodeId inode, long fromIndex, int limit) {
+    CompletableFuture<ChunkMapPage> find(InodeId inode, long fromIndex, int limit) {
         var want =
                 LayoutWant.newBuilder()
                         .setInode(inode.value())
@@ -291,7 +292,10 @@ final class ChunkOpener {
                             if (answer.getErrno() != 0) {
                                 throw refused(answer, "no map of " + inode);
                             }
-                            return answer;
+                            return new ChunkMapPage(
+                                    answer.getFoundList(),
+                                    HexFormat.of()
+                                            .formatHex(answer.getFoundDigest().toByteArray()));
                         });
     }
 

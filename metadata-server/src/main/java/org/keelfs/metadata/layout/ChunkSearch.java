@@ -1,8 +1,11 @@
 package org.keelfs.metadata.layout;
 
+import com.google.protobuf.ByteString;
+import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.crypto.Sha256;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseState;
 import org.keelfs.model.InodeId;
@@ -40,6 +43,13 @@ final class ChunkSearch {
             from = present.isEmpty() && !found.isEmpty() ? found.getLast().index() + 1 : -1;
         }
         return found;
+    }
+
+    /** SHA-256 of the ids of these chunks. */
+    static ByteString digest(List<ChunkMapEntry> found) {
+        ByteBuffer ids = ByteBuffer.allocate(Long.BYTES * found.size());
+        found.forEach(each -> ids.putLong(each.chunk().value()));
+        return ByteString.copyFrom(Sha256.begin().digest(ids.array()));
     }
 
     /**

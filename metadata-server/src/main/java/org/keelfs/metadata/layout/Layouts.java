@@ -34,6 +34,7 @@ import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.ChunkMapEntry;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Copies;
 import org.keelfs.namespace.InodeRow;
@@ -201,11 +202,11 @@ public final class Layouts {
         if (refused != null) {
             return refusal(want, refused);
         }
-        var answer = base(want);
-        log.read(tables -> ChunkSearch.find(tables, want))
-                .forEach(
-                        each -> answer.addFound(each.index()).addFoundChunks(each.chunk().value()));
-        return answer.build();
+        List<ChunkMapEntry> found = log.read(tables -> ChunkSearch.find(tables, want));
+        return base(want)
+                .addAllFound(found.stream().map(ChunkMapEntry::index).toList())
+                .setFoundDigest(ChunkSearch.digest(found))
+                .build();
     }
 
     private boolean allows(SessionRights rights, InodeId inode, SessionPermissions.Use use) {

@@ -1,0 +1,11 @@
+package org.keelfs.client.quorum;
+
+import java.util.List;
+
+/**
+ * A part of a file's chunk map. Equal pages have the same chunks in the same positions.
+ *
+ * @param indexes of the chunks, ascending
+ * @param digest of their ids, in hexadecimal
+ */
+public record ChunkMapPage(List<Long> indexes, String digest) {}
