@@ -292,10 +292,16 @@ public record ClusterHealth(StatusReply status) {
         }
     }
 
-    /** Whether the node runs with another disk. */
-    private boolean hasSuccessor(NodeStatus node) {
-        return status.getNodesList().stream()
-                .anyMatch(other -> other.getAlive() && other.getName().equals(node.getName()));
+    /** The alternative to starting a silent node. The node may already run with another disk. */
+    private String remedy(NodeStatus node) {
+        boolean replaced =
+                status.getNodesList().stream()
+                        .anyMatch(
+                                other ->
+                                        other.getAlive() && other.getName().equals(node.getName()));
+        return replaced
+                ? "give up its old store with `keelfs node remove --id " + node.getNode() + "`"
+                : "replace its disk";
     }
 
     private void addNode(List<Concern> all, NodeStatus node) {
@@ -309,13 +315,7 @@ public record ClusterHealth(StatusReply status) {
                             .formatted(
                                     name,
                                     Units.time(Duration.ofMillis(node.getSilentMs())),
-                                    drainedAndOff
-                                            ? "remove it"
-                                            : hasSuccessor(node)
-                                                    ? "give up its old store with `keelfs node remove --id "
-                                                            + node.getNode()
-                                                            + "`"
-                                                    : "replace its disk");
+                                    drainedAndOff ? "remove it" : remedy(node));
             all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
         }
         addPort(all, name, node);

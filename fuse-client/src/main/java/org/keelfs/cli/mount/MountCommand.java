@@ -101,7 +101,7 @@ public final class MountCommand implements Callable<Integer> {
             settings = new ClientSettings(paths.client());
             settings.set("state-dir", paths.data().resolve("mounts").resolve(name).toString());
         } else if (config == null
-                && options.stream().noneMatch(each -> each.startsWith("metadata-port"))
+                && options.stream().noneMatch(each -> each.matches("metadata[-_]port.*"))
                 && System.getenv(ConfigFile.environmentName("metadata-port")) == null) {
             throw new CliException(
                     ExitCode.USAGE,

@@ -55,7 +55,14 @@ final class PackRuleCommand implements Callable<Integer> {
                     session.files().attributes(rule.directory()).isDirectory(),
                     Errno.ENOTDIR,
                     rule.directory() + " is no directory");
-            packer.requireNodes(rule.code());
+            try {
+                packer.requireNodes(rule.code());
+            } catch (FsException e) {
+                // A pending restore of the metadata stops only the packing. The nodes suffice.
+                if (e.errno() != Errno.EBUSY) {
+                    throw e;
+                }
+            }
             PackRuleSet.read(session).with(rule).write(session);
         }
         return ExitCode.OK;

@@ -121,8 +121,8 @@ public final class Packing {
 
     /** Answers a BEGIN_PACK that only checks. */
     public void requireNodes(ErasureCode code) {
-        PackRules.requireNoRestore(log.read(Restores::isPending));
         var _ = place(code, 0);
+        PackRules.requireNoRestore(log.read(Restores::isPending));
     }
 
     private List<NodeId> place(ErasureCode code, long seed) {
