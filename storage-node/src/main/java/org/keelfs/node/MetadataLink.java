@@ -12,6 +12,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.node.service.DropService;
 import org.keelfs.node.service.SectorService;
+import org.keelfs.node.store.StoreFailedException;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.rpc.LeaderFinder;
 import org.keelfs.rpc.RpcException;
@@ -160,6 +161,8 @@ final class MetadataLink implements AutoCloseable {
                         e.getMessage());
                 silent = true;
             }
+        } catch (StoreFailedException _) {
+            // The store has logged the cause, and the node ends. The server is not at fault.
         } catch (IOException | RuntimeException e) {
             LOG.error("the calls to metadata server {} failed", server.address(), e);
         }

@@ -16,6 +16,9 @@ final class ProcessGrowth {
     /** Each third has at least three samples, so its median ignores one peak. */
     static final int SAMPLES_MIN = 9;
 
+    /** RocksDB's max_open_files on a metadata server. A node allows fewer. */
+    static final int TABLE_FILES_MAX = 512;
+
     /** The measured resources. */
     enum Resource {
         /** The histogram follows a full collection. In its own session, jcmd does not starve. */
@@ -26,7 +29,14 @@ final class ProcessGrowth {
         /** Without mapped files, which the kernel can take back. */
         MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
         THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
-        DESCRIPTORS("file descriptors", 16, "ls /proc/$pid/fd | wc -l");
+        /** All but the {@link #TABLE_FILES}. A deleted table file that stays open counts here. */
+        DESCRIPTORS(
+                "file descriptors", 16, "ls -l /proc/$pid/fd | grep -- '->' | grep -vc '[.]sst$'"),
+        /** These grow with the database, up to {@link ProcessGrowth#TABLE_FILES_MAX}. */
+        TABLE_FILES(
+                "open table files",
+                Integer.MAX_VALUE,
+                "ls -l /proc/$pid/fd | grep -c '[.]sst$' || true");
 
         private final String unit;
 
@@ -84,8 +94,12 @@ final class ProcessGrowth {
                                     figures.add(
                                             "%d, %d, %d %s"
                                                     .formatted(first, second, last, resource.unit));
-                                    if (second - first > resource.noise
-                                            && last - second > resource.noise) {
+                                    boolean steady =
+                                            second - first > resource.noise
+                                                    && last - second > resource.noise;
+                                    if (steady
+                                            || (resource == Resource.TABLE_FILES
+                                                    && last > TABLE_FILES_MAX)) {
                                         growing.add(
                                                 "%s keeps growing: %s %s"
                                                         .formatted(

@@ -30,6 +30,19 @@ final class ProcessGrowthTest {
     }
 
     @Test
+    void tableFilesMayGrowOnlyUpToTheirLimit() {
+        var growth = new ProcessGrowth();
+        for (int files = 50; files <= 450; files += 50) {
+            growth.add("metadata1", 1, ProcessGrowth.Resource.TABLE_FILES, files);
+        }
+        assertTrue(growth.check().endsWith("100, 250, 400 open table files\n"));
+        for (int files = 500; files <= 600; files += 50) {
+            growth.add("metadata1", 1, ProcessGrowth.Resource.TABLE_FILES, files);
+        }
+        assertThrows(AssertionError.class, growth::check);
+    }
+
+    @Test
     void aShortLifeIsNotJudged() {
         assertTrue(check(10, 50, 90).startsWith("No process has lived long enough"));
     }
