@@ -119,7 +119,10 @@ public final class Packing {
         return grant(asker, draft.pack(), !draft.exists()).setExists(draft.exists()).build();
     }
 
-    /** Answers a BEGIN_PACK that only checks. */
+    /**
+     * Answers a BEGIN_PACK that only checks. EBUSY means that the nodes suffice, and only a pending
+     * restore is in the way.
+     */
     public void requireNodes(ErasureCode code) {
         var _ = place(code, 0);
         PackRules.requireNoRestore(log.read(Restores::isPending));
