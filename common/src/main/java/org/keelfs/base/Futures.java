@@ -1,9 +1,11 @@
 package org.keelfs.base;
 
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
-/** Helps with failures that pass through futures. */
+/** Joins futures, and unwraps the failures that pass through them. */
 public final class Futures {
     private Futures() {}
 
@@ -15,5 +17,11 @@ public final class Futures {
             at = at.getCause();
         }
         return at;
+    }
+
+    /** All results together, in order, or a failure when all have ended. */
+    public static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
+        return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new))
+                .thenApply(_ -> futures.stream().map(CompletableFuture::join).toList());
     }
 }

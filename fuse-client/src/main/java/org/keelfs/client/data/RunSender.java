@@ -81,7 +81,7 @@ final class RunSender {
             WantAnswer opened;
             try {
                 var chunk = chunks.get(new ChunkOf(op.file.inode, op.where.chunkIndex()));
-                opened = parts.waits().await(Objects.requireNonNull(chunk), deadlineNs, "layout");
+                opened = awaitLayout(op, Objects.requireNonNull(chunk));
                 acquire(op);
             } catch (FsException e) {
                 end(op, e, 0);
@@ -235,7 +235,7 @@ final class RunSender {
         try {
             var chunk = new ChunkOf(op.file.inode, op.where.chunkIndex());
             var opened = parts.openForWrites(List.of(want(chunk))).getFirst();
-            write(op, parts.waits().await(opened, op.deadlineNs, "layout"));
+            write(op, awaitLayout(op, opened));
         } catch (RuntimeException e) {
             finish(op, 0, Waits.failure(e, "write-back of " + op.file.inode));
         }
@@ -265,6 +265,19 @@ final class RunSender {
                 statistics.onNoSpace();
             }
             op.done.completeExceptionally(failure);
+        }
+    }
+
+    /** The write's deadline may pass before the opening's. The error then says why it waited. */
+    private WantAnswer awaitLayout(FlushOp op, CompletableFuture<WantAnswer> opened) {
+        try {
+            return parts.waits().await(opened, op.deadlineNs, "layout");
+        } catch (FsException e) {
+            String why = parts.io().delay(op.file.inode, op.where.chunkIndex());
+            if (opened.isCompletedExceptionally()) {
+                throw Waits.failure(opened.exceptionNow(), "layout");
+            }
+            throw why == null ? e : new FsException(e.errno(), e.getMessage() + ": " + why, e);
         }
     }
 }

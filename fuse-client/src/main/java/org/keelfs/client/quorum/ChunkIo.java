@@ -19,6 +19,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.ChunkPosition;
@@ -321,15 +322,14 @@ public final class ChunkIo implements AutoCloseable {
         return opener.open(wants.stream().map(this::state).toList(), wants);
     }
 
-    /** All answers of {@link #openEach} together, in the order of the wants. */
-    public CompletableFuture<List<WantAnswer>> open(List<Want> wants) {
-        return all(openEach(wants));
+    /** Why a chunk that is being opened is not open yet, or null. */
+    public @Nullable String delay(InodeId inode, long chunkIndex) {
+        return opener.delay(new ChunkPosition(inode, chunkIndex));
     }
 
-    /** All results together, or a failure when all have ended. */
-    static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
-        return CompletableFuture.allOf(futures.toArray(CompletableFuture[]::new))
-                .thenApply(_ -> futures.stream().map(CompletableFuture::join).toList());
+    /** All answers of {@link #openEach} together, in the order of the wants. */
+    public CompletableFuture<List<WantAnswer>> open(List<Want> wants) {
+        return Futures.all(openEach(wants));
     }
 
     /**
@@ -448,7 +448,7 @@ public final class ChunkIo implements AutoCloseable {
         }
         if (plan instanceof ReadPlan.Ask(var parts)) {
             // Each part comes from a replica that has all of it.
-            return all(parts.stream().map(part -> stamps(chunk, part, deadlineNs)).toList())
+            return Futures.all(parts.stream().map(part -> stamps(chunk, part, deadlineNs)).toList())
                     .thenApply(stamps -> stamps.stream().flatMap(List::stream).toList());
         }
         if (chunk.stale() == 0 && chunk.needsFreshEpoch(List.of())) {

@@ -17,6 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.client.quorum.ChunkIo.WantAnswer;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.ChunkPosition;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -70,6 +71,9 @@ final class ChunkOpener {
     private final SpareChunks spares;
     private final Map<OpenChunk, CompletableFuture<?>> renewing = new ConcurrentHashMap<>();
 
+    /** Why each opening in progress had to ask again. An entry goes after the opening has ended. */
+    private final Map<ChunkPosition, String> delays = new ConcurrentHashMap<>();
+
     /**
      * Epochs in which this session began a seal that is not accepted yet. There must not be a
      * second seal of this session in the same epoch (R3).
@@ -122,6 +126,10 @@ final class ChunkOpener {
 
     RoundStatistics rounds() {
         return rounds;
+    }
+
+    @Nullable String delay(ChunkPosition position) {
+        return delays.get(position);
     }
 
     RoundTimes times(long attemptMs) {
@@ -443,12 +451,13 @@ final class ChunkOpener {
 
     private void again(Opening opening, String why, long ended, long pauseMinMs) {
         LOG.debug("the layout of {} is requested again: {}", opening.state.position, why);
-        // The caller's deadline is about the same. So the opening fails a little earlier, and the
-        // caller learns the reason.
-        long marginMs = Math.min(2 * WAIT_MAX_MS, config.operationTimeoutMs() / 5);
-        if (deadlines.leftNs(opening.deadlineNs) <= TimeUnit.MILLISECONDS.toNanos(marginMs)) {
+        if (deadlines.isOver(opening.deadlineNs)) {
             fail(opening, new FsException(Errno.EIO, opening.state.position + ": " + why));
             return;
+        }
+        ChunkPosition position = opening.state.position;
+        if (delays.put(position, why) == null) {
+            var _ = opening.result.whenComplete((_, _) -> delays.remove(position));
         }
         // A quarter of the time so far: a long wait costs few calls.
         long leftMs = (opening.deadlineNs - System.nanoTime()) / 1_000_000;

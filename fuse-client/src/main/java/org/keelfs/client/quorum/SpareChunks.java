@@ -13,6 +13,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
+import org.keelfs.base.Futures;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.Layout;
@@ -240,7 +241,7 @@ public final class SpareChunks {
                                                 .setWrappedKey(spare.key)
                                                 .build())
                         .toList();
-        return ChunkIo.all(some.stream().map(Spare::layout).toList())
+        return Futures.all(some.stream().map(Spare::layout).toList())
                 .thenCompose(_ -> layouts.discard(chunks))
                 .whenComplete(
                         (_, thrown) -> {
