@@ -163,6 +163,8 @@ public class NodeCommand {
             String shown = "";
             while (reply.getChunks() > 0) {
                 long left = reply.getChunks();
+                // Writes into chunks of snapshots add copies on the same nodes.
+                total = Math.max(total, left);
                 String text =
                         "%s: %s left%s"
                                 .formatted(

@@ -60,7 +60,7 @@ public final class TerminalLine {
         lastDone = done;
         long more = done - firstDone;
         String left =
-                more == 0 || total == 0
+                more == 0 || done > total
                         ? ""
                         : ", %s left"
                                 .formatted(time((nowNs - sinceNs) / 1e9 / more * (total - done)));
@@ -73,9 +73,9 @@ public final class TerminalLine {
         return "%d:%02d".formatted(whole / 60, whole % 60);
     }
 
-    /** A bar such as {@code [=====> ]}. */
+    /** A bar such as {@code [=====> ]}. The total may be an estimate, so any count is accepted. */
     public static String bar(long done, long total) {
-        int filled = (int) (total == 0 ? BAR : Math.min(done, total) * BAR / total);
+        int filled = (int) (total <= 0 ? BAR : Math.clamp(done, 0, total) * BAR / total);
         return "["
                 + "=".repeat(filled)
                 + (filled < BAR ? ">" : "")
