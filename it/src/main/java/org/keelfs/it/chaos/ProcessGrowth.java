@@ -29,14 +29,19 @@ final class ProcessGrowth {
         /** Without mapped files, which the kernel can take back. */
         MEMORY("MiB of memory", 64, "awk '/^RssAnon/ { print int($2 / 1024) }' /proc/$pid/status"),
         THREADS("threads", 8, "ls /proc/$pid/task | wc -l"),
-        /** All but the {@link #TABLE_FILES}. A deleted table file that stays open counts here. */
+        /**
+         * All but the {@link #TABLE_FILES}. A deleted table file that stays open counts here. The
+         * listing fails for a descriptor that is closed meanwhile; an empty one fails the grep.
+         */
         DESCRIPTORS(
-                "file descriptors", 16, "ls -l /proc/$pid/fd | grep -- '->' | grep -vc '[.]sst$'"),
+                "file descriptors",
+                16,
+                "(ls -l /proc/$pid/fd 2>/dev/null || true) | grep -- '->' | grep -vc '[.]sst$'"),
         /** These grow with the database, up to {@link ProcessGrowth#TABLE_FILES_MAX}. */
         TABLE_FILES(
                 "open table files",
                 Integer.MAX_VALUE,
-                "ls -l /proc/$pid/fd | grep -c '[.]sst$' || true");
+                "ls -l /proc/$pid/fd 2>/dev/null | grep -c '[.]sst$' || true");
 
         private final String unit;
 
