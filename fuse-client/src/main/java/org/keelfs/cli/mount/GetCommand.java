@@ -50,11 +50,9 @@ public final class GetCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (file.isEmpty() == fileOption.isEmpty()) {
-            throw new CliException(
-                    ExitCode.USAGE, "give the file to write once: as FILE or as --out FILE");
-        }
-        file = file.isEmpty() ? fileOption : file;
+        file =
+                CopyTarget.of(
+                        file, fileOption, "give the file to write once: as FILE or as --out FILE");
         try (var session = options.open()) {
             copy(session);
         }

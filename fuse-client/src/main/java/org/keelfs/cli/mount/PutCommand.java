@@ -29,7 +29,7 @@ import picocli.CommandLine.Parameters;
         name = "put",
         description =
                 "Copies a file into a volume, without a mount. It shows under its name when all of"
-                        + " it is durable; directories are made.")
+                        + " it is durable, and replaces an older file. Missing directories are made, and stay after a failure.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
@@ -53,11 +53,11 @@ public final class PutCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        if (name.isEmpty() == nameOption.isEmpty()) {
-            throw new CliException(
-                    ExitCode.USAGE, "give the path in the volume once: as NAME or as --name NAME");
-        }
-        name = name.isEmpty() ? nameOption : name;
+        name =
+                CopyTarget.of(
+                        name,
+                        nameOption,
+                        "give the path in the volume once: as NAME or as --name NAME");
 
         parity.refuseAlone(dedup, "--dedup");
         ErasureCode code = parity.code();
