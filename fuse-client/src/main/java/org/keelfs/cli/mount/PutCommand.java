@@ -29,7 +29,8 @@ import picocli.CommandLine.Parameters;
         name = "put",
         description =
                 "Copies a file into a volume, without a mount. It shows under its name when all of"
-                        + " it is durable, and replaces an older file. Missing directories are made, and stay after a failure.")
+                        + " it is durable, and replaces an older file. Missing directories are"
+                        + " made, and stay after a failure.")
 public final class PutCommand implements Callable<Integer> {
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
