@@ -10,8 +10,8 @@ import org.keelfs.register.Digest;
 import org.keelfs.register.Hint;
 
 /**
- * A chunk. The chunk map holds its id at (inode, index). A chunk with more than one reference is
- * frozen: its epochs belong to readers ({@link #lastWriter} is 0) until one reference is left.
+ * A chunk. The chunk map holds its id at (inode, index). A chunk is frozen when it gets a second
+ * reference: its epochs belong to readers from then on ({@link #lastWriter} is 0).
  *
  * @param id never used twice
  * @param inode the file that it was created for
@@ -30,8 +30,8 @@ import org.keelfs.register.Hint;
  * @param lastWriter session that got the last layout for writing, 0 for none, or {@link #SHARED}
  * @param exposed an evicted session, or a former writer below the role root, could still reach the
  *     chunk: it is fenced before it is dropped (R11)
- * @param frozenEpoch epoch of the last freeze, in which the chunk was OPEN without a writer; 0 when
- *     it was never frozen
+ * @param frozenEpoch epoch of the freeze, in which the chunk was OPEN without a writer; 0 when it
+ *     is not frozen
  * @param origin the frozen chunk that this copy begins with, until the copy is recorded OPEN; the
  *     copy holds a reference of it
  * @param copies copies of this chunk that are not recorded OPEN. They begin with what the chunk's
@@ -182,9 +182,12 @@ public record ChunkRow(
         return lastWriter == SHARED;
     }
 
-    /** A frozen chunk has more than one reference and no writer. */
+    /**
+     * Whether the chunk never gets a writer again. This holds also with one reference left, because
+     * a backup of the metadata may have the chunk in another file.
+     */
     public boolean isFrozen() {
-        return references > 1;
+        return references > 1 || frozenEpoch != 0;
     }
 
     /** Whether the chunk may be frozen: it is OPEN in an epoch without a writer. */
@@ -195,12 +198,7 @@ public record ChunkRow(
     /** The chunk with one more reference, in an epoch in which it may be frozen. */
     public ChunkRow frozen() {
         Invariant.check(isFrozen() || isFreezable(), "%s is written and cannot be frozen", id);
-        return at(inode, index, references + 1, isFrozen() ? frozenEpoch : epoch, origin, copies);
-    }
-
-    /** The chunk now belongs to this file alone, perhaps not the file that it was created for. */
-    public ChunkRow movedTo(InodeId file, long position) {
-        return at(file, position, references, frozenEpoch, origin, copies);
+        return sharing(references + 1, isFrozen() ? frozenEpoch : epoch, origin, copies);
     }
 
     /**
@@ -208,11 +206,11 @@ public record ChunkRow(
      * more. The caller drops the reference.
      */
     public ChunkRow withoutOrigin() {
-        return at(inode, index, references, frozenEpoch, null, copies);
+        return sharing(references, frozenEpoch, null, copies);
     }
 
     ChunkRow withCopies(int count) {
-        return at(inode, index, references, frozenEpoch, origin, count);
+        return sharing(references, frozenEpoch, origin, count);
     }
 
     /**
@@ -248,17 +246,11 @@ public record ChunkRow(
                 pack);
     }
 
-    private ChunkRow at(
-            InodeId file,
-            long position,
-            int count,
-            long frozenIn,
-            @Nullable ChunkId from,
-            int copyCount) {
+    private ChunkRow sharing(int count, long frozenIn, @Nullable ChunkId from, int copyCount) {
         return new ChunkRow(
                 id,
-                file,
-                position,
+                inode,
+                index,
                 epoch,
                 opened,
                 createdEpoch,

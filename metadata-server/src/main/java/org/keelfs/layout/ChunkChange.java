@@ -149,11 +149,10 @@ public sealed interface ChunkChange {
             implements ChunkChange {
         @Override
         public @Nullable ChunkRow apply(Tables tables) {
-            ChunkRow known = inEpoch(tables, chunk, inode, index, expectedEpoch);
-            if (known == null || (writer != 0 && isFrozen(tables, known, inode, index))) {
+            ChunkRow row = inEpoch(tables, chunk, inode, index, expectedEpoch);
+            if (row == null || (writer != 0 && isFrozen(tables, row, inode, index))) {
                 return null;
             }
-            ChunkRow row = writer == 0 ? known : known.movedTo(inode, index);
             ChunkRow fresh = row.withEpoch(epoch).withLastWriter(writer);
             if (Evicted.couldReach(tables, row)) {
                 fresh = fresh.withExposed();
@@ -181,7 +180,7 @@ public sealed interface ChunkChange {
             if (known == null || !known.isFreezable() || isFrozen(tables, known, inode, index)) {
                 return null;
             }
-            ChunkRow row = known.movedTo(inode, index).takenOver(writer);
+            ChunkRow row = known.takenOver(writer);
             tables.putChunk(row);
             InodeRow file = tables.inode(inode);
             if (file != null) {

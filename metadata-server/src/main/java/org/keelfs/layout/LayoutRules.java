@@ -21,7 +21,7 @@ public class LayoutRules {
      * all replicas whole. A reader draws a fresh epoch if the writer did not hand its epoch over.
      * No session goes on in the epoch of an evicted writer. */
 
-    /* A frozen chunk belongs to several files and is never written. Its epochs belong to the
+    /* A frozen chunk is or was in several files, and is never written. Its epochs belong to the
      * readers, whatever lease a session holds. A writer gets a copy. A chunk that is about to be
      * cloned also gets an epoch of readers, before it is frozen. */
 
@@ -54,9 +54,14 @@ public class LayoutRules {
             @Nullable WholeChunk before,
             long lastEviction,
             boolean inSnapshot) {
-        /** Whether another file or a snapshot has the chunk too. */
+        /** Whether a writer of this position needs a copy of the chunk. */
         boolean isFrozen(ChunkRow row) {
             return inSnapshot || row.isFrozen();
+        }
+
+        /** Whether only this position has the chunk. Its copy then takes no further space. */
+        boolean isOnlyReference(@Nullable ChunkRow row) {
+            return row != null && row.references() == 1 && !inSnapshot;
         }
 
         boolean changes() {
@@ -173,7 +178,7 @@ public class LayoutRules {
             return settle(row, ask, sealing, sealerLives, nowNs);
         }
         if (ask.isFrozen(row)) {
-            return ask.changes() || ended || !row.opened()
+            return ask.changes() || ended || !row.opened() || ask.isOnlyReference(row)
                     ? LayoutDecision.COPY
                     : LayoutDecision.GO_ON;
         }
@@ -222,7 +227,6 @@ public class LayoutRules {
                 && before.epoch() == row.epoch()
                 && row.isFreezable()
                 && row.epoch() - ask.lastEviction() > 0
-                && row.frozenEpoch() != row.epoch()
                 && !row.exposed();
     }
 

@@ -223,7 +223,7 @@ public final class LayoutTable<R extends ChunkRequest> {
                 packed == null
                         ? rules.decide(row, ask, sealing, sealerLives, nowNs)
                         : rules.decidePacked(ask);
-        if (inFile && decision.makesChunk()) {
+        if (inFile && decision.makesChunk() && !ask.isOnlyReference(row)) {
             QuotaBound.requireChunk(
                     tables,
                     quotas,

@@ -77,7 +77,7 @@ public class PackRules {
             }
             FsException.require(
                     !rights.isLimited()
-                            || (!row.isFrozen()
+                            || (row.references() == 1
                                     && (!tables.snapshots().shares(at.inode(), at.index())
                                             || ownsVolume(tables, rights, file))),
                     Errno.EPERM,

@@ -140,9 +140,10 @@ class LayoutRulesTest {
         }
 
         @Test
-        void withOneReferenceLeftItIsWrittenInAFreshEpoch() {
-            var writes = ask(LeaseMode.WRITE, true, Use.READ);
-            assertEquals(LayoutDecision.FRESH, decide(chunk(0, true), writes));
+        void withOneReferenceLeftItIsCopiedToo() {
+            ChunkRow left = chunk(0, true).frozen().withReferences(1);
+            assertEquals(LayoutDecision.COPY, decide(left, ask(LeaseMode.WRITE, true, Use.READ)));
+            assertEquals(LayoutDecision.GO_ON, decide(left, ask(LeaseMode.WRITE, false, Use.READ)));
         }
     }
 
@@ -198,6 +199,12 @@ class LayoutRulesTest {
             assertEquals(LayoutDecision.COPY, decide(frozen, WRITES));
             assertEquals(LayoutDecision.COPY, decide(frozen, host(A, false, EPOCH, true)));
             assertEquals(LayoutDecision.COPY, decide(chunk(0, false).withReferences(2), READS));
+        }
+
+        @Test
+        void aFrozenChunkOfTheDeviceAloneIsCopiedAtItsFirstRead() {
+            ChunkRow left = chunk(0, true).frozen().withReferences(1);
+            assertEquals(LayoutDecision.COPY, decide(left, READS));
         }
 
         @Test

@@ -35,6 +35,9 @@ import org.keelfs.tables.StoredTables;
 import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionReply;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.StatusReply;
 import org.keelfs.wire.proto.MetadataProto.StatusRequest;
 import org.keelfs.wire.proto.QuotaProto.ListQuotasReply;
@@ -157,6 +160,31 @@ final class QuotaServiceTest {
 
         assertEquals(0, RawCommands.errno(mount, TestServer.truncateCommand(file)));
         assertEquals(0, mount.layout(second, 64, true, 0).getErrno());
+    }
+
+    @Test
+    void theCopyOfAChunkThatNoOtherFileHasIsNoFurtherChunk() {
+        long source = mount.create(mount.root, "source").getInode().getInode();
+        long copy = mount.create(mount.root, "copy").getInode().getInode();
+        assertEquals(0, mount.layout(source, 0, true, 0).getErrno());
+        var freeze =
+                LayoutRequest.newBuilder()
+                        .setSession(mount.session)
+                        .addWants(LayoutWant.newBuilder().setInode(source).setFreeze(true));
+        var reply = mount.ask(RpcMethod.LAYOUT, freeze.build(), LayoutReply.parser());
+        assertTrue(mount.sealed(reply.getLayouts(0)));
+        assertEquals(0, RawCommands.errno(mount, RawCommands.cloneInto(Caller.ROOT, source, copy)));
+        assertEquals(0, set(on("/").setSize(10 << 20)));
+        var size = RawCommands.writeBack(copy);
+        size.getWriteBackBuilder().setSize(FileSize.MAX_BYTES);
+        assertEquals(0, RawCommands.errno(mount, size));
+        assertEquals(EDQUOT, mount.layout(copy, 0, true, 0).getErrno());
+
+        assertEquals(0, RawCommands.errno(mount, TestServer.truncateCommand(source)));
+
+        var layout = mount.layout(copy, 0, true, 0);
+        assertEquals(0, layout.getErrno());
+        assertTrue(layout.getCopy());
     }
 
     @Test

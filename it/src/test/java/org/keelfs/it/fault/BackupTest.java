@@ -162,6 +162,43 @@ final class BackupTest {
     }
 
     @Test
+    void noFileShowsTheLaterBytesOfItsCopyByReference() {
+        try (Cluster cluster = builder().start(directory.resolve("run"))) {
+            String before =
+                    """
+                    for f in a b c; do echo old > $f; head -c 17M /dev/urandom >> $f; done
+                    cp a a.copy; cp b b.copy; sync *
+                    """;
+            String after =
+                    """
+                    put() { echo $2 | dd of=$1 conv=notrunc,fsync status=none; }
+                    put a own; put a.copy secret
+                    rm b.copy; cp c c.copy; rm c; sync .; sleep 3
+                    put b secret; put c.copy secret
+                    """;
+            cluster.shell(before, SHELL).orThrow();
+            assertTrue(cluster.admin("status").output().contains("chunks 3,"), "cp has cloned");
+            Path file = backup(cluster);
+            cluster.shell(after, SHELL).orThrow();
+            Cluster.await(
+                    SHELL,
+                    "the deletion",
+                    () -> cluster.admin("status").output().contains("deleted chunks waiting 0"));
+            cluster.stop("mount1");
+            cluster.kill9(SERVER);
+            restore(cluster, file).orThrow();
+            cluster.up();
+
+            String findings = cluster.admin("fsck").output();
+            for (String name : List.of("a", "b.copy", "c")) {
+                String read = cluster.shell("head -n 1 " + name, SHELL).toString();
+                assertFalse(read.contains("secret"), read);
+                assertTrue(findings.contains("main:/" + name), findings);
+            }
+        }
+    }
+
+    @Test
     void aRestoreFromASnapshotUndoesAWriteThatLeftNoMtime() {
         try (Cluster cluster = builder().start(directory.resolve("run"))) {
             write(cluster, "old");

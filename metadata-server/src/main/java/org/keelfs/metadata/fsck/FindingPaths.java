@@ -70,7 +70,7 @@ final class FindingPaths {
     private boolean isOnlyAtItsPosition(ChunkId chunk) {
         ChunkRow row = tables.chunk(chunk);
         return row != null
-                && !row.isFrozen()
+                && row.references() == 1
                 && chunk.equals(tables.chunkAt(row.inode(), row.index()));
     }
 

@@ -15,7 +15,7 @@ final class StoreFormat {
      * Raise this number with a change of a table, a key or a row that the last release would
      * misread, and go on reading the older format (docs/design/releases.md).
      */
-    private static final String FORMAT = "10";
+    private static final String FORMAT = "11";
 
     private static final String NAME = "format";
 
