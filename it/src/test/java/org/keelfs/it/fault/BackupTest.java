@@ -153,6 +153,8 @@ final class BackupTest {
             cluster.up();
             assertRefused("lost", cluster.admin("fsck", "--repair"));
             cluster.shell("rm old/*; sync old", SHELL).orThrow();
+            // The snapshot for the undo would keep the removed files that the mount still pins.
+            Cluster.await(SHELL, "no lost file", () -> cluster.admin("fsck").exitCode() == 0);
 
             cluster.admin("restore", "/", "--from", "daily").orThrow();
 
