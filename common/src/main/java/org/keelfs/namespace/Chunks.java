@@ -121,8 +121,8 @@ public final class Chunks {
     }
 
     /**
-     * The file that the chunk was last written for: in a snapshot if only that has the chunk there,
-     * else the live one. Null: both are gone.
+     * The file that the chunk was created for: in a snapshot if only that has the chunk there, else
+     * the live one. Null: both are gone.
      */
     public static @Nullable InodeRow fileOf(Tables tables, ChunkRow chunk) {
         InodeId old =

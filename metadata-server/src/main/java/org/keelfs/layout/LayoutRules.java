@@ -178,7 +178,7 @@ public class LayoutRules {
             return settle(row, ask, sealing, sealerLives, nowNs);
         }
         if (ask.isFrozen(row)) {
-            return ask.changes() || ended || !row.opened() || ask.isOnlyReference(row)
+            return ask.changes() || ended || !row.opened()
                     ? LayoutDecision.COPY
                     : LayoutDecision.GO_ON;
         }

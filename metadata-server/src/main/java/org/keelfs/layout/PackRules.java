@@ -77,11 +77,11 @@ public class PackRules {
             }
             FsException.require(
                     !rights.isLimited()
-                            || (row.references() == 1
+                            || (!row.isFrozen()
                                     && (!tables.snapshots().shares(at.inode(), at.index())
                                             || ownsVolume(tables, rights, file))),
                     Errno.EPERM,
-                    "only the role root packs a chunk that other files or snapshots share");
+                    "only the role root packs a chunk of a clone or a snapshot");
         }
     }
 

@@ -201,10 +201,12 @@ class LayoutRulesTest {
             assertEquals(LayoutDecision.COPY, decide(chunk(0, false).withReferences(2), READS));
         }
 
+        /** A copy needs room on the nodes, and replaces the chunk that a backup knows. */
         @Test
-        void aFrozenChunkOfTheDeviceAloneIsCopiedAtItsFirstRead() {
+        void aReadDoesNotCopyAFrozenChunkOfTheDeviceAlone() {
             ChunkRow left = chunk(0, true).frozen().withReferences(1);
-            assertEquals(LayoutDecision.COPY, decide(left, READS));
+            assertEquals(LayoutDecision.GO_ON, decide(left, READS));
+            assertEquals(LayoutDecision.COPY, decide(left, WRITES));
         }
 
         @Test

@@ -205,6 +205,9 @@ final class PackRulesTest {
                 Errno.EPERM, new SessionRights(VolumeRole.WRITER, IdRanges.of(1001), IDS, 1001));
         tables.putChunk(chunk.frozen());
         assertRefused(Errno.EPERM, alice);
+        // A backup of the metadata may have the chunk in the file of another user.
+        tables.putChunk(chunk.frozen().withReferences(1));
+        assertRefused(Errno.EPERM, alice);
         tables.putChunk(chunk);
         rules.commit(tables, draft(alice, AT, CHUNK, PACK), HASHES);
     }
