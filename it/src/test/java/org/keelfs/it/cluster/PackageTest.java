@@ -86,9 +86,8 @@ final class PackageTest {
             mount -o remount,rw /data
             touch /data/writable
             keelfs nfs export /data --to 127.0.0.0/8
-            # Short times, and a container without CAP_SYS_RESOURCE.
-            sed -i 's/Only_Numeric/Grace_Period = 5; Lease_Lifetime = 5; Only_Numeric/
-                    s/MNT_Port/allow_set_io_flusher_fail = true; MNT_Port/' /etc/keelfs/nfs.conf
+            # Short times.
+            sed -i 's/Only_Numeric/Grace_Period = 5; Lease_Lifetime = 5; Only_Numeric/' /etc/keelfs/nfs.conf
             systemctl restart keelfs-nfs
             until_copied() {
                 for i in $(seq 40); do
