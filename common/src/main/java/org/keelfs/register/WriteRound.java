@@ -1,5 +1,6 @@
 package org.keelfs.register;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +25,15 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     private final QuorumCount full;
     private boolean started;
     private boolean reported;
-    private @Nullable Integer allocatedDelta;
+
+    /**
+     * The replicas that had all earlier writes of the run, and were asked only once. Their count of
+     * new sectors is the chunk's. One that missed a write would count that write again.
+     */
+    private final List<NodeId> exact = new ArrayList<>();
+
+    private int allocatedDelta;
+    private boolean isDeltaExact;
 
     /**
      * @param timestamp a fresh one from {@link ChunkSession#nextTimestamp}, used for this value
@@ -61,6 +70,11 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     public void start(long nowNs, RoundEffects<WriteOutcome> out) {
         Invariant.check(!started, "a round starts once");
         started = true;
+        for (NodeId node : set.nodes()) {
+            if (session.readable(node, write.run())) {
+                exact.add(node);
+            }
+        }
         session.onWriteStarted(write.run(), write.timestamp(), write.payload() == null);
         set.nodes().forEach(node -> requests().ask(node, write, nowNs, out));
     }
@@ -72,6 +86,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     public void resume(RoundTimes times, long nowNs, RoundEffects<WriteOutcome> out) {
         Invariant.check(isFinished() && !reported, "only what is in doubt is sent again");
         goOn(times);
+        exact.clear();
         if (stored.reached()) {
             report(out);
             return;
@@ -115,14 +130,22 @@ public class WriteRound extends AskingRound<WriteOutcome> {
 
     private void onStored(NodeId from, int delta, RoundEffects<WriteOutcome> out) {
         boolean again = !requests().take(from, write) && stored.has(from);
-        if (!again && (allocatedDelta == null || Math.abs(delta) > Math.abs(allocatedDelta))) {
-            allocatedDelta = delta; // a node answers 0 to a repeated WRITE
+        if (!again) {
+            count(delta, exact.contains(from));
         }
         stored.add(from);
         session.onAcknowledged(from, write.run(), write.timestamp());
         if (stored.reached()) {
             session.onSettled(write.run(), write.timestamp());
             report(out);
+        }
+    }
+
+    /** Among answers of one kind the greatest counts: a node answers 0 to a repeated WRITE. */
+    private void count(int delta, boolean isExact) {
+        if (isExact == isDeltaExact ? Math.abs(delta) > Math.abs(allocatedDelta) : isExact) {
+            allocatedDelta = delta;
+            isDeltaExact = isExact;
         }
     }
 
@@ -138,10 +161,7 @@ public class WriteRound extends AskingRound<WriteOutcome> {
         var missing = new TreeSet<NodeId>();
         set.nodes().forEach(node -> (stored.has(node) ? acknowledged : missing).add(node));
         return new WriteOutcome.Stored(
-                write.timestamp(),
-                List.copyOf(acknowledged),
-                List.copyOf(missing),
-                allocatedDelta == null ? 0 : allocatedDelta);
+                write.timestamp(), List.copyOf(acknowledged), List.copyOf(missing), allocatedDelta);
     }
 
     private void onFull(NodeId from, RoundEffects<WriteOutcome> out) {
@@ -157,8 +177,14 @@ public class WriteRound extends AskingRound<WriteOutcome> {
     @Override
     public void onFailure(
             NodeId from, RegisterRequest request, long nowNs, RoundEffects<WriteOutcome> out) {
+        exact.remove(from);
         boolean waited = requests().failed(from, request, nowNs);
         Invariant.check(!waited || !isFinished(), "a finished round waits for nobody");
+    }
+
+    @Override
+    protected void onSilent(List<NodeId> nodes, long nowNs, RoundEffects<WriteOutcome> out) {
+        exact.removeAll(nodes);
     }
 
     @Override
