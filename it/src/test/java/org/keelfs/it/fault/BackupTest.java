@@ -171,17 +171,19 @@ final class BackupTest {
                     for f in a b c; do echo old > $f; head -c 17M /dev/urandom >> $f; done
                     cp a a.copy; cp b b.copy; sync *
                     """;
-            String after =
-                    """
-                    put() { echo $2 | dd of=$1 conv=notrunc,fsync status=none; }
-                    put a own; put a.copy secret
-                    rm b.copy; cp c c.copy; rm c; sync .; sleep 3
-                    put b secret; put c.copy secret
-                    """;
+            String put = "put() { echo $2 | dd of=$1 conv=notrunc,fsync status=none; }; ";
             cluster.shell(before, SHELL).orThrow();
-            assertTrue(cluster.admin("status").output().contains("chunks 3,"), "cp has cloned");
+            String status = cluster.admin("status").output();
+            assertTrue(status.contains("inodes 6, chunks 3,"), "cp has cloned: " + status);
             Path file = backup(cluster);
-            cluster.shell(after, SHELL).orThrow();
+            cluster.shell(put + "put a own; put a.copy secret", SHELL).orThrow();
+            cluster.shell("rm b.copy; cp c c.copy; rm c; sync .", SHELL).orThrow();
+            // A removed file keeps its chunks while the mount pins it.
+            Cluster.await(
+                    SHELL,
+                    "the end of the removed files",
+                    () -> cluster.admin("status").output().contains("inodes 5,"));
+            cluster.shell(put + "put b secret; put c.copy secret", SHELL).orThrow();
             Cluster.await(
                     SHELL,
                     "the deletion",
