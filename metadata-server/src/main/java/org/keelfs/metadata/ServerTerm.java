@@ -274,7 +274,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var query = new ReplicaQuery(clock, nodes, links, issuer);
         var repairs = new RowRepairs(log, executor, clock, leases);
         var checked = new Fsck.Parts(context, nodes, healer, query, repairs, epochs, marks);
-        var fsck = new Fsck(checked, readerThread("metadata-fsck"), garbage);
+        var fsck = new Fsck(checked, this::readerThread, garbage);
         var probes = new NodeProbes(executor, clock, nodes, links);
         startTicks(base, layouts::tick, removals::tick, census::tick, packing::tick);
         startTicks(base, healer::tick, fsck::tick, probes::tick);

@@ -182,6 +182,21 @@ final class NodeHealthTest {
         await(25, hasProblem("3 replicas could not be compared or repaired"));
     }
 
+    /** Each check ends the one before it, so only the comparison can come to a result. */
+    @Test
+    void aComparisonGoesOnWhileChecksBegin() throws IOException {
+        add(8, 8, 8);
+        assertEquals(0, newChunk().getErrno());
+        Awaitility.await()
+                .atMost(Duration.ofSeconds(25))
+                .until(
+                        () -> {
+                            var _ = fsck(0);
+                            return status();
+                        },
+                        hasProblem("3 replicas could not be compared or repaired"));
+    }
+
     @Test
     void aDeadWriterMayHaveLeftReplicasBehind() throws IOException {
         add(8, 8, 8);

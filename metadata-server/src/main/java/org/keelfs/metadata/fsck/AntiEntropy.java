@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Brings nodes up to date that may have missed writes: compares all of their replicas, or those
  * that mounts have named, with the others, and repairs those that differ. A replica that does not
- * answer or stays behind is tried again. An interrupt ends it. Confined to the check's thread.
+ * answer or stays behind is tried again. An interrupt ends it. Confined to its thread.
  */
 final class AntiEntropy implements Runnable, TableCheck.Steps {
     private static final Logger LOG = LoggerFactory.getLogger(AntiEntropy.class);

@@ -5,7 +5,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
 
-/** Waits of the check's thread. */
+/** Waits of a check or a catch-up. */
 final class CheckWaits {
     private CheckWaits() {}
 

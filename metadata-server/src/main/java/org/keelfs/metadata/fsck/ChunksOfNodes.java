@@ -17,8 +17,8 @@ import org.keelfs.namespace.Tables;
 /**
  * The chunks that have a replica on some nodes, a page at a time. A chunk that moves meanwhile may
  * escape the walk, and has a newer replica set then. So a second walk reads the chunks with newer
- * sets. Only a chunk that moves in both walks may wait for the next comparison. Confined to the
- * check's thread.
+ * sets. Only a chunk that moves in both walks may wait for the next comparison. Confined to one
+ * thread.
  */
 final class ChunksOfNodes {
     private final MetadataLog log;

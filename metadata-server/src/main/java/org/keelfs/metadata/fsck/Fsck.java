@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.layout.Epochs;
@@ -28,8 +29,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs checks for administrators, and between them brings nodes up to date that come back. There is
- * one check at a time. A check reads the tables on a thread of its own: the service goes on.
+ * Runs checks for administrators, and brings nodes up to date that come back. There is one check at
+ * a time. A check and a catch-up each have a thread, so neither delays the other or the service.
  * Confined to the service's executor.
  */
 public final class Fsck {
@@ -38,11 +39,13 @@ public final class Fsck {
     /** Time between two searches for missing chunks while the same nodes live. */
     private static final long SEARCH_PAUSE_NS = 60_000_000_000L;
 
-    private final ExecutorService thread;
+    private final ExecutorService checkThread;
+    private final ExecutorService catchUpThread;
     private final Garbage garbage;
     private final Parts parts;
     private @Nullable Report last;
     private Future<?> catchUp = CompletableFuture.completedFuture(null);
+    private Future<?> search = CompletableFuture.completedFuture(null);
 
     /** The state in which the last search for replicas began. */
     private record SearchState(long restore, Set<NodeId> living) {}
@@ -73,11 +76,12 @@ public final class Fsck {
     }
 
     /**
-     * @param thread runs the checks one after another
+     * @param threads makes an executor with one thread of this name, which the caller shuts down
      */
-    public Fsck(Parts parts, ExecutorService thread, Garbage garbage) {
+    public Fsck(Parts parts, Function<String, ExecutorService> threads, Garbage garbage) {
         this.parts = parts;
-        this.thread = thread;
+        this.checkThread = threads.apply("metadata-fsck");
+        this.catchUpThread = threads.apply("metadata-catch-up");
         this.garbage = garbage;
     }
 
@@ -98,7 +102,7 @@ public final class Fsck {
         Set<NodeId> due = parts.nodes().toCompare(nowNs);
         Set<ChunkId> missed = parts.nodes().chunksToCompare(nowNs);
         if (!due.isEmpty() || !missed.isEmpty()) {
-            catchUp = thread.submit(new AntiEntropy(parts, due, missed));
+            catchUp = catchUpThread.submit(new AntiEntropy(parts, due, missed));
         }
     }
 
@@ -108,10 +112,10 @@ public final class Fsck {
         long restore = parts.log().read(tables -> tables.counter(Counter.RESTORE));
         var state = new SearchState(restore, parts.nodes().living(nowNs));
         boolean due = !state.equals(searched) || nowNs - searchedNs > SEARCH_PAUSE_NS;
-        if (due && catchUp.isDone()) {
+        if (due && search.isDone()) {
             searched = state;
             searchedNs = nowNs;
-            catchUp = thread.submit(this::search);
+            search = checkThread.submit(this::search);
         }
     }
 
@@ -148,8 +152,8 @@ public final class Fsck {
             }
             report = new Report(parts.clock().wallNs(), parts.clock());
             last = report;
-            catchUp.cancel(true); // The catch-up begins again after the check.
-            thread.execute(new CheckRun(parts, report, request));
+            search.cancel(true); // The check goes on with the search.
+            checkThread.execute(new CheckRun(parts, report, request));
         } else if (report == null) {
             rpc.reply(FsckReply.newBuilder().setBeginAgain(true).build());
             return;

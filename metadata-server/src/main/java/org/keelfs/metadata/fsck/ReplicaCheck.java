@@ -22,8 +22,8 @@ import org.keelfs.namespace.VolumeRow;
 
 /**
  * Compares what the nodes have of each chunk, without reading its bytes. Programs write meanwhile,
- * so a replica counts as bad only if it looks the same again some seconds later. Confined to the
- * check's thread.
+ * so a replica counts as bad only if it looks the same again some seconds later. Confined to one
+ * thread.
  */
 final class ReplicaCheck {
     /**

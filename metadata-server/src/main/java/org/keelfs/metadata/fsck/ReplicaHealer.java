@@ -10,7 +10,7 @@ import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 
-/** Orders repairs of bad replicas, and checks the result. Confined to the check's thread. */
+/** Orders repairs of bad replicas, and checks the result. Confined to one thread. */
 final class ReplicaHealer {
     /** Chunks that are healed at a time. */
     private static final int HEALED_MAX = 8;
