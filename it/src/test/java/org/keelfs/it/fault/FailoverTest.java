@@ -269,12 +269,17 @@ final class FailoverTest {
     @Test
     @Tag(Tags.FAULTS)
     void aFailoverStartsNoComparisonOfAllReplicas() throws IOException {
-        try (var programs = SteadyPrograms.start(cluster, "compared")) {
+        try (var programs = SteadyPrograms.start(cluster, "missed")) {
             long atFirst = finishedComparisons();
             cluster.kill9("node1");
             cluster.up();
+            programs.finish();
+            assertTrue(finishedComparisons() > atFirst, "a node that was away is compared");
+        }
+        // A mount reports a missed write late, and a report just before a failover rightly starts
+        // a comparison. So these programs write only chunks that no node has missed.
+        try (var programs = SteadyPrograms.start(cluster, "compared")) {
             long before = finishedComparisons();
-            assertTrue(before > atFirst, "a node that was away is compared");
             servers.awaitNoComparisonOnRecord();
 
             cluster.kill9(servers.leader());
