@@ -115,7 +115,7 @@ public final class KernelMount extends MountLife {
     }
 
     /** The first request is INIT. The kernel sends nothing else before the answer. */
-    private static Negotiation negotiate(Device device, MountOptions options) {
+    static Negotiation negotiate(Device device, MountOptions options) {
         var x =
                 new Exchange(
                         device,

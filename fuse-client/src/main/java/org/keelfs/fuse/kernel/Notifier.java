@@ -135,11 +135,15 @@ final class Notifier implements KernelCache {
     }
 
     private int sendInode(NativeBuffer buffer, InodeId inode, long offset, long length) {
+        putInode(buffer, inode, offset, length);
+        return send(buffer, Notify.INVAL_INODE, Notify.INVAL_INODE_SIZE);
+    }
+
+    private static void putInode(NativeBuffer buffer, InodeId inode, long offset, long length) {
         ByteBuffer bytes = buffer.bytes();
         bytes.putLong(OutHeader.SIZE + Notify.INO, inode.value());
         bytes.putLong(OutHeader.SIZE + Notify.OFF, offset);
         bytes.putLong(OutHeader.SIZE + Notify.LEN, length);
-        return send(buffer, Notify.INVAL_INODE, Notify.INVAL_INODE_SIZE);
     }
 
     /**
@@ -174,7 +178,22 @@ final class Notifier implements KernelCache {
         return send(buffer, Notify.INVAL_ENTRY, Notify.INVAL_ENTRY_SIZE + name.length() + 1);
     }
 
-    private int send(NativeBuffer buffer, int code, int bodyBytes) {
+    /**
+     * Returns 0 or a negative errno, and overwrites the buffer. Newer kernels answer EINVAL to a
+     * malformed notification, and to every one after the unmount (fs/fuse/dev.c). A second one that
+     * a live connection always accepts tells the two apart. The second case gives ENOTCONN.
+     */
+    int send(NativeBuffer buffer, int code, int bodyBytes) {
+        int result = write(buffer, code, bodyBytes);
+        if (result != -Errno.EINVAL.number()) {
+            return result;
+        }
+        putInode(buffer, InodeId.ROOT, ATTRIBUTES_ONLY, 0);
+        boolean ended = write(buffer, Notify.INVAL_INODE, Notify.INVAL_INODE_SIZE) == result;
+        return ended ? -Errno.ENOTCONN.number() : result;
+    }
+
+    private int write(NativeBuffer buffer, int code, int bodyBytes) {
         Device to = device;
         if (to == null) {
             return 0;
