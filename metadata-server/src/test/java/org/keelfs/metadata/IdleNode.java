@@ -26,6 +26,9 @@ final class IdleNode implements AutoCloseable {
     /** Where probes wait for the test. Null: they are answered. */
     volatile @Nullable Queue<RpcRequest> probes;
 
+    /** Where questions about chunks wait for the test. Null: they fail. */
+    volatile @Nullable Queue<RpcRequest> queries;
+
     IdleNode(TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
         listener = listen(0);
@@ -44,6 +47,9 @@ final class IdleNode implements AutoCloseable {
             } else {
                 request.reply(SectorBatchReply.getDefaultInstance());
             }
+        } else if (request.method() == RpcMethod.SECTORS
+                && queries instanceof Queue<RpcRequest> held) {
+            held.add(request);
         } else if (request.method() == RpcMethod.MOVE_CHUNK
                 && moves instanceof Queue<RpcRequest> held) {
             held.add(request);

@@ -31,6 +31,9 @@ import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatReply;
 import org.keelfs.wire.proto.MetadataProto.HeartbeatRequest;
 import org.keelfs.wire.proto.MetadataProto.Layout;
+import org.keelfs.wire.proto.MetadataProto.LayoutReply;
+import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
+import org.keelfs.wire.proto.MetadataProto.LayoutWant;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
 import org.keelfs.wire.proto.MetadataProto.NodeDuty;
 import org.keelfs.wire.proto.MetadataProto.NodeReply;
@@ -210,9 +213,33 @@ final class NodeHealthTest {
     void theStatusKnowsWhatFsckHasLeft() throws IOException {
         add(8, 8, 8);
         assertEquals(0, newChunk().getErrno());
-        long run = fsck(0).getRun();
-        Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> fsck(run).getDone());
+        assertEquals(1, result(fsck(0).getRun()).getLeft());
         assertTrue(hasProblem("3 replicas could not be compared").test(status()));
+    }
+
+    /** A repair beside the check draws an epoch as this writer does, and may then fail. */
+    @Test
+    void fsckReportsAChunkThatGetsANewEpochDuringItsQuery() throws Exception {
+        add(8, 8, 8);
+        Layout chunk = newChunk();
+        var queries = new LinkedBlockingQueue<RpcRequest>();
+        ports.getFirst().queries = queries;
+        long run = fsck(0).getRun();
+        RpcRequest query = Objects.requireNonNull(queries.poll(10, TimeUnit.SECONDS));
+        ports.getFirst().queries = null;
+        var want =
+                LayoutWant.newBuilder().setInode(chunk.getInode()).setWrite(true).setNewEpoch(true);
+        var request = LayoutRequest.newBuilder().setSession(mount.session).addWants(want).build();
+        Layout renewed = mount.ask(RpcMethod.LAYOUT, request, LayoutReply.parser()).getLayouts(0);
+        assertTrue(renewed.getEpoch() > chunk.getEpoch(), renewed::toString);
+        query.fail(RpcStatus.UNREACHABLE, "this node has no store");
+        assertEquals(1, result(run).getLeft());
+    }
+
+    private FsckReply result(long run) {
+        return Awaitility.await()
+                .atMost(Duration.ofSeconds(30))
+                .until(() -> fsck(run), FsckReply::getDone);
     }
 
     private FsckReply fsck(long run) {

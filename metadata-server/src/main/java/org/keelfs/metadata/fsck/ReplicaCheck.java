@@ -2,6 +2,7 @@ package org.keelfs.metadata.fsck;
 
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -31,6 +32,9 @@ final class ReplicaCheck {
      * write up to date within seconds.
      */
     private static final int[] PAUSES_S = {1, 4};
+
+    /** Queries for one verdict. A chunk that gets a new epoch during each has busy writers. */
+    private static final int QUERIES_MAX = 4;
 
     /** Chunks that wait for another look. */
     private static final int SUSPECTS_MAX = 10_000;
@@ -143,11 +147,30 @@ final class ReplicaCheck {
                 tables -> chunks.stream().map(tables::chunk).filter(Objects::nonNull).toList());
     }
 
-    /** Returns what is wrong with these chunks now. */
+    /**
+     * Returns what is wrong with these chunks now. Nodes may refuse the query for a chunk that gets
+     * a new epoch meanwhile. That chunk is queried again: a repair draws an epoch and may fail.
+     */
     private List<Verdict> look(List<ChunkRow> rows) {
-        if (rows.isEmpty()) {
-            return List.of();
+        List<Verdict> bad = new ArrayList<>();
+        List<ChunkRow> open = rows;
+        for (int i = 0; i < QUERIES_MAX && !open.isEmpty(); i++) {
+            Map<ChunkId, Verdict> found = new LinkedHashMap<>();
+            ask(open).forEach(verdict -> found.put(verdict.row().id(), verdict));
+            open = new ArrayList<>();
+            for (ChunkRow now : rows(List.copyOf(found.keySet()))) {
+                Verdict verdict = Objects.requireNonNull(found.get(now.id()));
+                if (now.epoch() == verdict.row().epoch()) {
+                    bad.add(verdict);
+                } else {
+                    open.add(now);
+                }
+            }
         }
+        return bad;
+    }
+
+    private List<Verdict> ask(List<ChunkRow> rows) {
         // A query makes the nodes promise its epoch, so sync the log first.
         var _ = CheckWaits.await(log.syncRead());
         List<List<Replica>> replicas =
@@ -162,11 +185,6 @@ final class ReplicaCheck {
                 bad.add(verdict);
             }
         }
-        // Skip chunks that were deleted or got a new epoch: nodes may have refused the query.
-        Map<ChunkId, Long> epochs = new HashMap<>();
-        rows(bad.stream().map(verdict -> verdict.row().id()).toList())
-                .forEach(row -> epochs.put(row.id(), row.epoch()));
-        bad.removeIf(v -> !Objects.equals(epochs.get(v.row().id()), v.row().epoch()));
         return bad;
     }
 
