@@ -206,13 +206,14 @@ final class CheckRun implements Runnable {
      * @param complete whether all other chunks are good
      */
     private void tellStatus(List<Verdict> left, boolean complete, long beganNs) {
-        if (complete) {
-            parts.nodes().onAllChunksCompared(beganNs);
-        }
         long nowNs = parts.clock().nanoTime();
         for (Verdict verdict : left) {
             verdict.toCompareAgain()
                     .forEach(node -> parts.nodes().onUnrepaired(node, verdict.row().id(), nowNs));
+        }
+        // In this order the chunks that are left stay listed, and keep the time of their repair.
+        if (complete) {
+            parts.nodes().onAllChunksCompared(beganNs);
         }
     }
 

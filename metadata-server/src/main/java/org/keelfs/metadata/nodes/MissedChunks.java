@@ -12,23 +12,25 @@ import org.keelfs.model.ChunkId;
  */
 final class MissedChunks {
     /**
-     * @param sinceNs when the server learned of it
+     * @param sinceNs when the server last learned of it
+     * @param atNs when the chunk is to be compared
      * @param unrepaired whether the last comparison left the replica behind
      */
-    private record Due(long sinceNs, boolean unrepaired) {
-        long atNs() {
-            return unrepaired ? sinceNs + NodeTable.RETRY_NS : sinceNs;
-        }
-    }
+    private record Due(long sinceNs, long atNs, boolean unrepaired) {}
 
     private final Map<ChunkId, Due> chunks = new HashMap<>();
 
-    /** Returns false when the list is full. */
-    boolean add(ChunkId chunk, long nowNs, boolean unrepaired) {
+    /**
+     * Returns false when the list is full. A chunk keeps an earlier time of comparison, or checks
+     * in a loop would postpone its repair for good.
+     */
+    boolean add(ChunkId chunk, long nowNs, long atNs, boolean unrepaired) {
         if (chunks.size() >= NodeTable.MISSED_CHUNKS_MAX && !chunks.containsKey(chunk)) {
             return false;
         }
-        chunks.put(chunk, new Due(nowNs, unrepaired));
+        Due old = chunks.get(chunk);
+        long firstNs = old != null && atNs - old.atNs() > 0 ? old.atNs() : atNs;
+        chunks.put(chunk, new Due(nowNs, firstNs, unrepaired));
         return true;
     }
 

@@ -381,12 +381,13 @@ public final class NodeTable {
 
     private void compareLater(NodeId id, ChunkId chunk, long nowNs, boolean unrepaired) {
         Node node = nodes.get(id);
-        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, unrepaired))) {
+        long atNs = unrepaired ? nowNs + RETRY_NS : nowNs;
+        if (node == null
+                || (chunk.value() != 0 && node.missed.add(chunk, nowNs, atNs, unrepaired))) {
             return;
         }
-        long atNs = unrepaired ? nowNs + RETRY_NS : nowNs;
         // A comparison that begins later covers this chunk. An earlier one may be past it.
-        if (!node.next.wasAway || atNs - node.next.atNs > 0) {
+        if (!node.next.wasAway || nowNs - node.next.atNs > 0) {
             node.next = new Comparison(atNs, true);
         }
     }

@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Clock;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -101,6 +103,26 @@ class NodeTableTest {
         assertEquals(Set.of(row.id()), nodes.toCompare(1));
         nodes.onCompared(Set.of(row.id()), 2);
         assertFalse(nodes.node(row.id()).mayBeBehind());
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {1, NodeTable.MISSED_CHUNKS_MAX + 1})
+    void checksInALoopDoNotPostponeARepair(int chunks) {
+        var row = NodeRows.of(1, "a");
+        var nodes = new NodeTable(List.of(), DAY_NS, 0);
+        nodes.onRegistered(row, 1, 1, 0);
+        for (long nowNs = SECOND_NS; nowNs < NodeTable.RETRY_NS; nowNs += 10 * SECOND_NS) {
+            for (int chunk = 1; chunk <= chunks; chunk++) {
+                nodes.onUnrepaired(row.id(), new ChunkId(chunk), nowNs);
+            }
+            nodes.onAllChunksCompared(nowNs - 1);
+        }
+        long dueNs = SECOND_NS + NodeTable.RETRY_NS;
+        if (chunks == 1) {
+            assertEquals(Set.of(new ChunkId(1)), nodes.chunksToCompare(dueNs));
+        } else {
+            assertEquals(Set.of(row.id()), nodes.toCompare(dueNs));
+        }
     }
 
     /** After a power cut the nodes come back one by one. Each comparison walks over all chunks. */
