@@ -165,6 +165,9 @@ final class RoundTripsTest {
         String make =
                 "mkdir -p small/{10..59}; for d in small/*; do touch $d/{a,b}; ln -s /c /d $d; done; sync small";
         cluster.shell(make, SHELL).orThrow();
+        // A listing brings the attributes of subdirectories only while the server expects a walk
+        // (Neighbours). Otherwise each takes a GET_INODE, and that sends the queue first.
+        double _ = callsForEach(2, "stat small/* > /dev/null");
         String submits = "keelfs_rpc_calls_total{method=\"submit\"";
         double before = sum(submits, "mount2");
         double _ = callsForEach(2, "rm -r small");
