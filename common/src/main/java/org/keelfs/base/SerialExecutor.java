@@ -25,6 +25,23 @@ public final class SerialExecutor implements Executor {
         this.onFailure = onFailure;
     }
 
+    /**
+     * An executor that only queues tasks until {@link #resume}. Its maker can set up their state
+     * meanwhile, as if that were the first task.
+     */
+    public static SerialExecutor paused(Consumer<Throwable> onFailure) {
+        var executor = new SerialExecutor(onFailure);
+        executor.left.set(1);
+        return executor;
+    }
+
+    /** Runs the queued tasks on this thread. Call it once, on the result of {@link #paused}. */
+    public void resume() {
+        if (left.decrementAndGet() > 0) {
+            work();
+        }
+    }
+
     @Override
     public void execute(Runnable task) {
         tasks.add(task);

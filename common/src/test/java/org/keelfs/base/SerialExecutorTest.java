@@ -24,6 +24,17 @@ class SerialExecutorTest {
     }
 
     @Test
+    void aPausedExecutorKeepsItsTasksUntilItResumes() {
+        List<String> order = new ArrayList<>();
+        SerialExecutor paused = SerialExecutor.paused(failures::add);
+        paused.execute(() -> order.add("queued"));
+        order.add("set up");
+        paused.resume();
+        paused.execute(() -> order.add("later"));
+        assertEquals(List.of("set up", "queued", "later"), order);
+    }
+
+    @Test
     void afterAFailureTheNextRuns() {
         AtomicInteger ran = new AtomicInteger();
         executor.execute(

@@ -133,7 +133,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private final MetadataGroup group;
     private final AuthorityParts authority;
     private final Meters meters = new Meters();
-    private final SerialExecutor serial = new SerialExecutor(this::onFailure);
+    private final SerialExecutor serial = SerialExecutor.paused(this::onFailure);
     private final ScheduledExecutorService timer =
             Executors.newSingleThreadScheduledExecutor(
                     Thread.ofPlatform().daemon().name("metadata-tick").factory());
@@ -167,6 +167,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
             this.audited = new AuditedCalls(audit, this::execute, sessions);
             RpcHandler service =
                     audited.around(wire(new Base(log, this::execute, keys, parts.disk())));
+            // Ticks and the ends of commits would change the state that the wiring still reads.
+            serial.resume();
             Supplier<String> metrics = () -> scrape(this::execute, meters);
             var monitored = opened(new MonitorParts(parts, log, service, meters, metrics));
             this.calls = opened(new TermCalls(audited.around(monitored)));
