@@ -14,8 +14,8 @@ import org.keelfs.model.InodeId;
 /**
  * State of one inode on this mount: open handles, the kernel's pages, errors to report, and an
  * {@link OwnedFile} while the mount holds the WRITE lease. A thread with the lock may wait for the
- * data path and for commands on this inode, but never for a lease. Methods need the lock unless
- * they say otherwise.
+ * data path, but never for a lease. Without WRITE, a change of the inode waits for leases too.
+ * Methods need the lock unless they say otherwise.
  */
 public final class FileState implements AutoCloseable {
     public final InodeId inode;

@@ -164,8 +164,8 @@ final class AttributeOperations {
     }
 
     private Attributes setOrRemoved(Call call, InodeId inode, AttributeChange change) {
-        try (FileState state = states.locked(call, inode)) {
-            return apply(call, state, change);
+        try {
+            return setKeepingSize(call, inode, change);
         } catch (FsException e) {
             boolean gone = e.errno() == Errno.ENOENT || e.errno() == Errno.ESTALE;
             Attributes removed = gone ? cache.removed(inode) : null;
@@ -175,6 +175,30 @@ final class AttributeOperations {
             Attributes changed = RemovedInodes.changed(removed, change, clock.wallNs());
             cache.sawRemoved(changed);
             return changed;
+        }
+    }
+
+    /**
+     * Without WRITE the command may queue behind a recall of this mount's READ lease. The recall
+     * waits for an open(2), which needs the file's lock. So the lock is free during this wait.
+     */
+    private Attributes setKeepingSize(Call call, InodeId inode, AttributeChange change) {
+        try (FileState state = states.locked(call, inode)) {
+            Attributes changed = tryApply(call, state, change);
+            if (changed != null) {
+                return changed;
+            }
+            call.beforeWait();
+            state.awaitSent(); // The lease may go back meanwhile.
+            if (state.ownedOrNull() != null) {
+                return submitOwned(call, state, change);
+            }
+            if (change.atimeNs() != null) {
+                state.dropAccess(); // Otherwise an earlier read could overtake the command.
+            }
+        }
+        try (NamespaceWriter.PendingChange _ = writer.change(List.of(inode))) {
+            return reader.overlay(writer.submitOne(command(call, inode, change)).inodeOrThrow());
         }
     }
 
@@ -197,24 +221,34 @@ final class AttributeOperations {
         var _ = apply(call, state, change);
     }
 
+    /** Changes the size. The caller uses the WRITE lease. */
     private Attributes apply(Call call, FileState state, AttributeChange change) {
-        Long size = change.size();
-        if ((size == null || (size == 0 && mayEmptyHere(state)))
-                && !state.isSending()
-                && !hasUnsentKill(state)) {
-            Attributes changed;
-            long stamp = beginResize(state, change);
-            try {
-                changed = tryLocal(call, state, change);
-            } finally {
-                endResize(state, stamp);
-            }
-            if (changed != null) {
-                return changed;
-            }
+        Attributes changed = tryApply(call, state, change);
+        if (changed != null) {
+            return changed;
         }
         call.beforeWait();
         state.awaitSent();
+        return submitOwned(call, state, change);
+    }
+
+    /** Null when the server must decide. */
+    private @Nullable Attributes tryApply(Call call, FileState state, AttributeChange change) {
+        Long size = change.size();
+        boolean mayDecide = size == null || (size == 0 && mayEmptyHere(state));
+        if (!mayDecide || state.isSending() || hasUnsentKill(state)) {
+            return null;
+        }
+        long stamp = beginResize(state, change);
+        try {
+            return tryLocal(call, state, change);
+        } finally {
+            endResize(state, stamp);
+        }
+    }
+
+    /** Waits for the server with the lock. Under WRITE the command passes all others. */
+    private Attributes submitOwned(Call call, FileState state, AttributeChange change) {
         long stamp = beginResize(state, change);
         try (NamespaceWriter.PendingChange _ = writer.change(List.of(state.inode))) {
             return submit(call, state, change);

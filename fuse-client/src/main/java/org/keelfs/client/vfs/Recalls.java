@@ -108,10 +108,7 @@ final class Recalls implements RecallTarget {
         writeBacks.sendFlushed(inodes.stream().filter(this::isOwnedAndStored).toList());
     }
 
-    /**
-     * Whether the size of a file can be sent now. Sending needs the file's lock. This is safe only
-     * under WRITE: under READ, the thread with the lock may wait for the return of the lease.
-     */
+    /** Whether the size of a file can be sent now. */
     private boolean isOwnedAndStored(InodeId inode) {
         FileState state = states.ifPresent(inode);
         return state != null && state.ownedOrNull() != null && !data.isDirty(inode);
@@ -147,8 +144,7 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Waits for the file's lock only under WRITE. Under READ, the thread with the lock may have a
-     * command at the server that waits for this very return.
+     * Waits for the file's lock only under WRITE. Under READ the mount owns nothing of the file.
      *
      * @return whether the nodes are known to hold nothing behind the size
      */
