@@ -322,7 +322,7 @@ public final class DirectoryOperations {
 
     /** Gets the WRITE lease of a directory, and reads its ACLs and names. */
     void own(Call call, InodeId directory) {
-        try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, false)) {
+        try (LeaseUse _ = reader.use(directory, LeaseMode.WRITE, () -> false)) {
             leases.expectUse(directory, LOAD_NS);
         }
         var _ = reader.xattrs(call, directory);

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
@@ -67,11 +68,11 @@ public final class InodeReader {
             return use;
         }
         call.beforeWait();
-        return use(inode, least, kernelIo);
+        return use(inode, least, () -> kernelIo);
     }
 
-    /** Uses a lease, and gets it from the server when needed. Waits. */
-    public LeaseUse use(InodeId inode, LeaseMode least, boolean kernelIo) {
+    /** {@link Leases#use}. Waits. */
+    public LeaseUse use(InodeId inode, LeaseMode least, BooleanSupplier kernelIo) {
         return leases.use(inode, () -> needed(inode, least), kernelIo, this::onAcquired);
     }
 

@@ -28,9 +28,9 @@ import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
  */
 public final class Leases {
     /**
-     * How often a thread looks again at a lease that ran out of time. A renewal of the session
-     * makes the lease valid again without a signal. The signal at the end of a recall may never
-     * come: the recall may wait for a page that the waiting request keeps locked.
+     * How often a waiting thread looks again at a lease. The lease can become usable without a
+     * signal: by a renewal of the session, or because the request has begun to hold up the recall.
+     * The signal at the end of this recall would never come.
      */
     private static final long LOOK_AGAIN_NS = 20_000_000;
 
@@ -161,21 +161,23 @@ public final class Leases {
      * Uses a lease, and gets it from the server when needed. Waits. ESTALE: the inode is gone.
      *
      * @param needed may grow during the wait; a grant of less is then not taken. Must not wait.
+     * @param kernelIo whether the kernel may need the answer before it can drop its pages. A
+     *     recalled lease serves then too. May change during the wait. Must not wait.
      * @param learn caches what comes with a new grant, before any user sees it. Runs on the event
      *     loop.
      */
     public LeaseUse use(
             InodeId inode,
             Supplier<LeaseMode> needed,
-            boolean kernelIo,
+            BooleanSupplier kernelIo,
             Consumer<AcquireLeaseReply> learn) {
         long deadlineNs = deadlines.next();
         while (true) {
             LeaseEntry entry;
             try (LeaseEntry locked = entries.locked(inode)) {
                 entry = locked;
-                boolean inTime = isInTime();
-                LeaseUse held = inTime ? entry.tryUse(needed.get(), kernelIo) : null;
+                LeaseUse held =
+                        isInTime() ? entry.tryUse(needed.get(), kernelIo.getAsBoolean()) : null;
                 if (held != null) {
                     return held;
                 }
@@ -183,10 +185,7 @@ public final class Leases {
                 if (entry.acquiring
                         || entry.holder.isReturning()
                         || entry.holder.isGrantPending()) {
-                    entry.awaitChange(
-                            deadlines.leftNs(deadlineNs),
-                            inTime ? Long.MAX_VALUE : LOOK_AGAIN_NS,
-                            inode);
+                    entry.awaitChange(deadlines.leftNs(deadlineNs), LOOK_AGAIN_NS, inode);
                     continue;
                 }
                 entry.acquiring = true;

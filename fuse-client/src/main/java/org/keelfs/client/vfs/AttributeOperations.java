@@ -95,18 +95,25 @@ final class AttributeOperations {
                 return setSize(call, inode, size, change);
             }
         }
-        // The kernel writes no mapped page back during a truncation (fuse_set_nowrite in
-        // fs/fuse/dir.c), and a recall waits for these pages.
-        FileState state = states.ifPresent(inode);
-        boolean holdsUpRecall = state != null && state.pages.mayExist();
         return truncateBarrier.run(
                 call,
                 inode,
                 () -> {
-                    try (LeaseUse _ = reader.use(call, inode, LeaseMode.WRITE, holdsUpRecall)) {
+                    try (LeaseUse _ =
+                            reader.use(inode, LeaseMode.WRITE, () -> holdsUpRecall(inode))) {
                         return setSize(call, inode, size, change);
                     }
                 });
+    }
+
+    /**
+     * The kernel writes no mapped page back during a truncation (fuse_set_nowrite in
+     * fs/fuse/dir.c), and a recall waits for these pages. A program may map the file while the
+     * truncation waits for the lease.
+     */
+    private boolean holdsUpRecall(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        return state != null && state.pages.mayExist();
     }
 
     private boolean kernelKnowsSize(InodeId inode) {

@@ -84,7 +84,7 @@ final class SpaceOperations {
         checkFallocate(mode, offset, length);
         boolean keepSize = (mode & OpenFlags.FALLOC_KEEP_SIZE) != 0;
         boolean zeroes = (mode & (OpenFlags.FALLOC_PUNCH_HOLE | OpenFlags.FALLOC_ZERO_RANGE)) != 0;
-        try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, false)) {
+        try (LeaseUse _ = reader.use(inode, LeaseMode.WRITE, () -> false)) {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
             try (Reservation room = quotas.grow(call, inode, keepSize ? 0 : offset + length);
                     FileState state = states.locked(call, inode)) {

@@ -234,7 +234,8 @@ class LeaseReclaimTest {
     void aLateGrantOfTheEarlierServerIsNotTaken() throws Exception {
         var file = new InodeId(8);
         var using =
-                mount.threads.submit(() -> leases.use(file, () -> LeaseMode.WRITE, false, _ -> {}));
+                mount.threads.submit(
+                        () -> leases.use(file, () -> LeaseMode.WRITE, () -> false, _ -> {}));
         server.asked.await();
         server.restart(1);
         session.onServerChanged();

@@ -30,6 +30,10 @@ final class OneMount implements AutoCloseable {
     final Vfs vfs;
 
     OneMount(RpcCaller peer, FileData data) {
+        this(peer, data, KernelCache.NONE);
+    }
+
+    OneMount(RpcCaller peer, FileData data, KernelCache kernel) {
         server = new TestSession(peer, new QuietListener(), TIMEOUT_MS);
         session = server.session;
         leases = new Leases(session, TIMEOUT_MS);
@@ -47,7 +51,7 @@ final class OneMount implements AutoCloseable {
                         Clock.SYSTEM,
                         AccessRule.ALL,
                         server.threads,
-                        KernelCache.NONE);
+                        kernel);
     }
 
     /** Files without bytes. */
