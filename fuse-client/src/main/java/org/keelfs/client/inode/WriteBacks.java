@@ -87,18 +87,19 @@ public final class WriteBacks {
     }
 
     /**
-     * Drops the bytes of closed files that are gone. Another mount may have removed such a file,
-     * and kept it for a moment when the last handle here was closed ({@link UnlinkGrace}).
+     * Drops the bytes of a closed file that is gone, and returns whether it did. Another mount may
+     * have removed such a file, and kept it for a moment when the last handle here was closed
+     * ({@link UnlinkGrace}).
      */
-    private void dropGone() {
-        for (InodeId inode : unsent) {
-            FileState state = states.ifPresent(inode);
-            boolean open = state != null && state.handles.isOpen();
-            if (!open && data.failure(inode) == Errno.ESTALE) {
-                unsent.remove(inode);
-                pins.forgetGone(inode);
-            }
+    public boolean dropIfGone(InodeId inode) {
+        FileState state = states.ifPresent(inode);
+        boolean open = state != null && state.handles.isOpen();
+        if (open || data.failure(inode) != Errno.ESTALE) {
+            return false;
         }
+        unsent.remove(inode);
+        pins.forgetGone(inode);
+        return true;
     }
 
     /**
@@ -106,7 +107,7 @@ public final class WriteBacks {
      * second.
      */
     public void sendSettled() {
-        dropGone();
+        unsent.forEach(this::dropIfGone);
         sendStored();
         if (calls.incrementAndGet() % ACCESS_CALLS == 0) {
             unsent.addAll(accessed);

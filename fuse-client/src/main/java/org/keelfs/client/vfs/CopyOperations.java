@@ -203,6 +203,7 @@ final class CopyOperations {
                 }
                 break;
             }
+            writeBacks.note(range.target);
             copied += buffer.limit();
         }
         return copied;

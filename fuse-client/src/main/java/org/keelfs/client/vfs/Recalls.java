@@ -24,6 +24,7 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Prepares a lease for its return: flushes bytes, sends sizes, pins open files, and empties caches.
@@ -213,7 +214,8 @@ final class Recalls implements RecallTarget {
             if (!isRefusal(e)) {
                 throw e;
             }
-            LOG.error("{}: its size is lost with the lease: {}", inode, e.getMessage());
+            LOG.atLevel(levelOfLoss(inode, e.errno()))
+                    .log("{}: its size is lost with the lease: {}", inode, e.getMessage());
             states.onError(inode, e.errno());
         }
         writeBacks.sendAccess(inode);
@@ -239,6 +241,13 @@ final class Recalls implements RecallTarget {
         }
     }
 
+    /** No program misses the changes of a closed file that another mount has removed. */
+    private Level levelOfLoss(InodeId inode, Errno errno) {
+        FileState state = states.ifPresent(inode);
+        boolean open = state != null && state.handles.isOpen();
+        return errno == Errno.ESTALE && !open ? Level.DEBUG : Level.ERROR;
+    }
+
     /** A missing answer is no refusal, so nothing is lost. */
     private static boolean isRefusal(FsException e) {
         return e.errno() != Errno.EIO && e.errno() != Errno.EINTR;
@@ -247,7 +256,8 @@ final class Recalls implements RecallTarget {
     /** Drops all bytes of an inode. fsync(2) reports when some were not written. */
     private void abandon(InodeId inode, Errno errno, @Nullable String why) {
         if (data.isDirty(inode)) {
-            LOG.error("{}: bytes that were not yet written are lost: {}", inode, why);
+            LOG.atLevel(levelOfLoss(inode, errno))
+                    .log("{}: bytes that were not yet written are lost: {}", inode, why);
             // First the error: an fsync(2) in between must find the bytes or the error.
             states.onError(inode, errno);
         }

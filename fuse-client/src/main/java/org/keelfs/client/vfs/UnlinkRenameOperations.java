@@ -136,7 +136,7 @@ final class UnlinkRenameOperations {
                     command.command() instanceof RenameCommand
                             || kept.hasMissed()
                             || !locked.isMadeHere();
-            boolean keeps = mayKeep(victim) && mayBeLookedUp;
+            boolean keeps = mayKeep(victim) && victim.linkCount() == 1 && mayBeLookedUp;
             boolean staysOpen = keeps || locked.handles.isOpen();
             boolean pinsNow = staysOpen && locked.handles.isPinUncertain();
             if (!staysOpen && otherMountsMayNeedUnsent(locked, victim)) {
@@ -158,14 +158,12 @@ final class UnlinkRenameOperations {
     }
 
     /**
-     * Whether this is the last name of a file, which may stay for a moment. A file that fills the
-     * nodes must not: it is removed to make room.
+     * Whether the file may stay for a moment. A file that fills the nodes must not: it is removed
+     * to make room. The link count says nothing while the server decides: other mounts may remove
+     * the other names, and a program here may open the file meanwhile.
      */
     private boolean mayKeep(@Nullable Attributes victim) {
-        return victim != null
-                && victim.isRegular()
-                && victim.linkCount() == 1
-                && data.failure(victim.inode()) != Errno.ENOSPC;
+        return victim != null && victim.isRegular() && data.failure(victim.inode()) != Errno.ENOSPC;
     }
 
     /**

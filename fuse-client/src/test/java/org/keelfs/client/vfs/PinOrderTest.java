@@ -14,6 +14,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.keelfs.base.Errno;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
@@ -48,7 +49,14 @@ final class PinOrderTest {
     /** The action that runs while the next command of this kind is on its way. */
     private final Map<PinCommand, Runnable> overtakers = new ConcurrentHashMap<>();
 
-    @AutoClose private final OneMount mount = new OneMount(this::call, OneMount.noBytes());
+    /** A file that fills the nodes is not kept after its unlink, so its close unpins it. */
+    @AutoClose
+    private final OneMount mount =
+            new OneMount(
+                    this::call,
+                    OneMount.answering(
+                            (method, _) -> method.equals("failure") ? Errno.ENOSPC : null));
+
     private final Vfs vfs = mount.vfs;
     private final Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
     private final InodeId inode = made.entry().attributes().inode();

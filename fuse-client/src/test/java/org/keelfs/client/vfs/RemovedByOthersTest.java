@@ -161,17 +161,7 @@ class RemovedByOthersTest {
     @Test
     void bytesOfAFileThatIsGoneAreDroppedWhenItIsClosed() {
         var dropped = new AtomicBoolean();
-        FileData refused =
-                OneMount.answering(
-                        (method, _) ->
-                                switch (method) {
-                                    case "write" -> true;
-                                    case "isDirty" -> !dropped.get();
-                                    case "failure" -> dropped.get() ? null : Errno.ESTALE;
-                                    case "abandon" -> !dropped.getAndSet(true);
-                                    default -> null;
-                                });
-        try (var other = new OneMount(server, refused)) {
+        try (var other = new OneMount(server, refusedUntil(dropped))) {
             Created made = other.vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
             InodeId file = made.entry().attributes().inode();
             long handle = made.opened().handle();
@@ -183,5 +173,54 @@ class RemovedByOthersTest {
             assertTrue(dropped.get(), "closed");
             assertEquals(List.of(), other.vfs.finalFlush().unsaved());
         }
+    }
+
+    @Test
+    void copiedBytesOfAFileThatIsGoneAreDroppedToo() {
+        var dropped = new AtomicBoolean();
+        try (var other = new OneMount(server, refusedUntil(dropped))) {
+            Created source =
+                    other.vfs.create(
+                            CALL, InodeId.ROOT, Name.of("source"), 0644, OpenFlags.EXCLUSIVE);
+            InodeId from = source.entry().attributes().inode();
+            long reading = source.opened().handle();
+            other.vfs.write(CALL, from, reading, 0, ByteBuffer.allocate(10), 0, false, false);
+            Created made = other.vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
+            InodeId file = made.entry().attributes().inode();
+            long handle = made.opened().handle();
+            assertEquals(10, other.vfs.copyFileRange(CALL, from, reading, 0, file, handle, 0, 10));
+            other.vfs.release(CALL, file, handle, 0, false);
+            other.vfs.sendSettled();
+            assertTrue(dropped.get());
+        }
+    }
+
+    @Test
+    void bytesOfAClosedFileThatIsGoneAreNoLossAtTheUnmount() {
+        var dropped = new AtomicBoolean();
+        try (var other = new OneMount(server, refusedUntil(dropped))) {
+            other.vfs.finalFlush().flushAll();
+            assertEquals(List.of(), other.vfs.finalFlush().unsaved());
+        }
+    }
+
+    /** Dirty bytes that the server refuses, because their file is gone. */
+    private static FileData refusedUntil(AtomicBoolean dropped) {
+        return OneMount.answering(
+                (method, arguments) ->
+                        switch (method) {
+                            case "write" -> true;
+                            case "read" -> {
+                                var target = (ByteBuffer) arguments[2];
+                                target.position(target.limit());
+                                yield true;
+                            }
+                            case "isDirty" -> !dropped.get();
+                            case "dirtyInodes" -> dropped.get() ? null : List.of(new InodeId(77));
+                            case "flush" -> throw new FsException(Errno.ESTALE);
+                            case "failure" -> dropped.get() ? null : Errno.ESTALE;
+                            case "abandon" -> !dropped.getAndSet(true);
+                            default -> null;
+                        });
     }
 }

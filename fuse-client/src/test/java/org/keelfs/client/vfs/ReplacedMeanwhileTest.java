@@ -117,6 +117,23 @@ class ReplacedMeanwhileTest {
         assertEquals(List.of(removed), abandoned);
     }
 
+    /** A program here may open the file during the unlink, and no recall pins it then. */
+    @Test
+    void unlinkKeepsAFileThatHasLostItsOtherNameMeanwhile() {
+        createTargetWithTwoLinks();
+        meanwhile = () -> elsewhere(new UnlinkCommand(InodeId.ROOT, Name.of("link"), false));
+        mount.vfs.unlink(OneMount.CALL, InodeId.ROOT, TARGET);
+        assertEquals(List.of(), abandoned);
+    }
+
+    @Test
+    void renameKeepsAFileThatHasLostItsOtherNameMeanwhile() {
+        createTargetWithTwoLinks();
+        meanwhile = () -> elsewhere(new UnlinkCommand(InodeId.ROOT, Name.of("link"), false));
+        renameOverTarget();
+        assertEquals(List.of(), abandoned);
+    }
+
     @Test
     void renameDropsNoFileWhenTheNameHasBecomeFree() {
         createTargetWithTwoLinks();
