@@ -61,9 +61,11 @@ final class KernelClientTest {
             mkdir files
             for i in $(seq 40); do head -c $((i * 3001)) /dev/urandom > files/$i; done
             chmod +x guest
+            gcc -O1 -shared -fPIC -Wl,-z,now -o whole-xstate.so whole-xstate.c
             unshare --net --pid --fork --kill-child bash -ec '
                 ip tuntap add tap0 mode tap; ip addr add 10.0.0.1/24 dev tap0; ip link set tap0 up
                 socat TCP-LISTEN:10809,nodelay "UNIX-CONNECT:$SOCKET" &
+                LD_PRELOAD=$PWD/whole-xstate.so \\
                 setsid -w linux.uml mem=256M root=/dev/root rootfstype=hostfs rw quiet eth0=tuntap,tap0 \\
                     "init=$PWD/guest" "WORK=$PWD" "uml_dir=$PWD" con=null con0=null,fd:1 ssl=null
                 [ -e passed ]'
@@ -96,6 +98,9 @@ final class KernelClientTest {
         try (Cluster cluster = Cluster.builder().start(directory)) {
             cluster.admin(create).orThrow();
             Files.writeString(directory.resolve("guest"), GUEST);
+            try (var source = getClass().getResourceAsStream("/block/whole-xstate.c")) {
+                Files.copy(source, directory.resolve("whole-xstate.c"));
+            }
             try (var device = new ServedDevice(cluster, "disk");
                     ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
                 var guest = threads.submit(() -> device.shell(HOST, TIMEOUT));
