@@ -139,7 +139,8 @@ final class PackageTest {
                 systemctl start keelfs-backup.service
             done
             test "$(find /var/backups/keelfs -type f -perm 600 | wc -l)" = 7
-            keelfs heal status
+            # The replicas of the restarted node are compared after 10 s.
+            timeout 30 sh -c 'until keelfs heal status; do sleep 1; done'
             keelfs heal pause
             keelfs heal resume
             node=$(keelfs node list | sed -n 's/.* \\([^ ]*-node1\\) .*/\\1/p')
