@@ -87,14 +87,22 @@ public final class WriteBacks {
     }
 
     /**
+     * Whether no program can miss the changes of a file.
+     *
+     * @param refusal why they were not stored, or null
+     */
+    public boolean isClosedAndGone(InodeId inode, @Nullable Errno refusal) {
+        FileState state = states.ifPresent(inode);
+        return refusal == Errno.ESTALE && (state == null || !state.handles.isOpen());
+    }
+
+    /**
      * Drops the bytes of a closed file that is gone, and returns whether it did. Another mount may
      * have removed such a file, and kept it for a moment when the last handle here was closed
      * ({@link UnlinkGrace}).
      */
     public boolean dropIfGone(InodeId inode) {
-        FileState state = states.ifPresent(inode);
-        boolean open = state != null && state.handles.isOpen();
-        if (open || data.failure(inode) != Errno.ESTALE) {
+        if (!isClosedAndGone(inode, data.failure(inode))) {
             return false;
         }
         unsent.remove(inode);

@@ -24,7 +24,6 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.ReturnLeaseRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
  * Prepares a lease for its return: flushes bytes, sends sizes, pins open files, and empties caches.
@@ -214,9 +213,7 @@ final class Recalls implements RecallTarget {
             if (!isRefusal(e)) {
                 throw e;
             }
-            LOG.atLevel(levelOfLoss(inode, e.errno()))
-                    .log("{}: its size is lost with the lease: {}", inode, e.getMessage());
-            states.onError(inode, e.errno());
+            reportLoss(inode, e.errno(), "its size is lost with the lease: " + e.getMessage());
         }
         writeBacks.sendAccess(inode);
         return well;
@@ -241,11 +238,11 @@ final class Recalls implements RecallTarget {
         }
     }
 
-    /** No program misses the changes of a closed file that another mount has removed. */
-    private Level levelOfLoss(InodeId inode, Errno errno) {
-        FileState state = states.ifPresent(inode);
-        boolean open = state != null && state.handles.isOpen();
-        return errno == Errno.ESTALE && !open ? Level.DEBUG : Level.ERROR;
+    private void reportLoss(InodeId inode, Errno errno, String what) {
+        if (!writeBacks.isClosedAndGone(inode, errno)) {
+            LOG.error("{}: {}", inode, what);
+            states.onError(inode, errno);
+        }
     }
 
     /** A missing answer is no refusal, so nothing is lost. */
@@ -256,10 +253,8 @@ final class Recalls implements RecallTarget {
     /** Drops all bytes of an inode. fsync(2) reports when some were not written. */
     private void abandon(InodeId inode, Errno errno, @Nullable String why) {
         if (data.isDirty(inode)) {
-            LOG.atLevel(levelOfLoss(inode, errno))
-                    .log("{}: bytes that were not yet written are lost: {}", inode, why);
             // First the error: an fsync(2) in between must find the bytes or the error.
-            states.onError(inode, errno);
+            reportLoss(inode, errno, "bytes that were not yet written are lost: " + why);
         }
         boolean _ = data.abandon(inode);
     }

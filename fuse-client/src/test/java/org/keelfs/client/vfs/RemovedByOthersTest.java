@@ -204,6 +204,33 @@ class RemovedByOthersTest {
         }
     }
 
+    @Test
+    void bytesOfAClosedFileThatIsGoneAreNoLossAtARecall() {
+        assertEquals(0, lostAtARecall(true));
+    }
+
+    @Test
+    void bytesOfAnOpenFileThatIsGoneAreALossAtARecall() {
+        assertEquals(1, lostAtARecall(false));
+    }
+
+    private int lostAtARecall(boolean closed) {
+        var dropped = new AtomicBoolean();
+        recalling.recalls = false;
+        try (var other = new OneMount(recalling, refusedUntil(dropped))) {
+            Created made = other.vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
+            InodeId file = made.entry().attributes().inode();
+            long handle = made.opened().handle();
+            other.vfs.write(CALL, file, handle, 0, ByteBuffer.allocate(10), 0, false, false);
+            if (closed) {
+                other.vfs.release(CALL, file, handle, 0, false);
+            }
+            other.vfs.leaseReturns().onRecalls(Replies.recall(file, Long.MAX_VALUE));
+            await().until(() -> dropped.get() && !other.leases.holds(file, LeaseMode.READ));
+            return other.vfs.finalFlush().lost().size();
+        }
+    }
+
     /** Dirty bytes that the server refuses, because their file is gone. */
     private static FileData refusedUntil(AtomicBoolean dropped) {
         return OneMount.answering(
