@@ -1,6 +1,8 @@
 package org.keelfs.namespace;
 
 import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
@@ -29,6 +31,34 @@ public final class Orphans {
             // The pin kept early chunks, and their file will never come.
             Removals.removeChunks(tables, inode, 0);
         }
+    }
+
+    /**
+     * An inode has lost a name. A mount pins the inode that it has looked up, if that is open. But
+     * another mount may have put another file under the name since, and that file may be open too.
+     * So it is pinned here, and the mount unpins it.
+     *
+     * @return whether the inode was removed
+     */
+    static boolean removeOrPin(
+            NamespaceTables tables, InodeRow row, @Nullable InodeId lookedUp, SessionId session) {
+        if (isPinnedByRemoval(row.attributes(), lookedUp)) {
+            tables.putPin(row.id(), session);
+        }
+        return removeIfUnused(tables, row);
+    }
+
+    /**
+     * Whether unlink or rename has pinned the inode that lost a name.
+     *
+     * @param victim its attributes after the command
+     * @param lookedUp as in the command
+     */
+    public static boolean isPinnedByRemoval(Attributes victim, @Nullable InodeId lookedUp) {
+        return lookedUp != null
+                && !lookedUp.equals(victim.inode())
+                && victim.isRegular()
+                && victim.linkCount() == 0;
     }
 
     /**

@@ -18,9 +18,17 @@ import org.keelfs.model.Name;
  * @param newParent directory of the new name
  * @param newName the new name; an existing entry is replaced
  * @param flags RENAME_NOREPLACE 1, RENAME_EXCHANGE 2, RENAME_WHITEOUT 4
+ * @param lookedUp the inode that the mount has found under the new name; the source if the name was
+ *     free. Any other regular file that loses its last name is pinned for the session. Null:
+ *     nothing is pinned
  */
 public record RenameCommand(
-        InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags)
+        InodeId oldParent,
+        Name oldName,
+        InodeId newParent,
+        Name newName,
+        int flags,
+        @Nullable InodeId lookedUp)
         implements NamespaceCommand<RenameCommand.Plan> {
     /** RENAME_NOREPLACE of linux/fs.h: EEXIST when the new name exists. */
     public static final int NOREPLACE = 1;
@@ -33,6 +41,12 @@ public record RenameCommand(
      * overlayfs that a file of the lower layer is deleted.
      */
     public static final int WHITEOUT = 4;
+
+    /** A command that pins nothing. */
+    public RenameCommand(
+            InodeId oldParent, Name oldName, InodeId newParent, Name newName, int flags) {
+        this(oldParent, oldName, newParent, newName, flags, null);
+    }
 
     /**
      * The rows that apply needs.
@@ -174,7 +188,7 @@ public record RenameCommand(
         if (flags == EXCHANGE && plan.target != null) {
             return exchange(plan, plan.target, from, to, tables, origin.timeNs());
         }
-        CommandOutcome moved = move(plan, from, to, tables, origin.timeNs());
+        CommandOutcome moved = move(plan, from, to, tables, origin);
         return (flags & WHITEOUT) == 0 ? moved : whiteOut(moved, tables, origin);
     }
 
@@ -207,7 +221,8 @@ public record RenameCommand(
     }
 
     private CommandOutcome move(
-            Plan plan, InodeEdit from, InodeEdit to, NamespaceTables tables, long timeNs) {
+            Plan plan, InodeEdit from, InodeEdit to, NamespaceTables tables, Origin origin) {
+        long timeNs = origin.timeNs();
         tables.deleteEntry(oldParent, plan.source.entry);
         InodeRow victim = null;
         long position;
@@ -218,7 +233,7 @@ public record RenameCommand(
             if (victim.isDirectory()) {
                 to.addLinks(-1);
             }
-            if (Orphans.removeIfUnused(tables, victim)) {
+            if (Orphans.removeOrPin(tables, victim, lookedUp, origin.session())) {
                 victim = null;
             }
         } else {

@@ -1,6 +1,7 @@
 package org.keelfs.namespace;
 
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.model.InodeId;
@@ -12,9 +13,17 @@ import org.keelfs.model.Name;
  * @param parent directory
  * @param name of the entry to remove
  * @param directory rmdir
+ * @param lookedUp the inode that the mount has found under the name. Any other regular file that
+ *     loses its last name is pinned for the session. Null: nothing is pinned
  */
-public record UnlinkCommand(InodeId parent, Name name, boolean directory)
+public record UnlinkCommand(
+        InodeId parent, Name name, boolean directory, @Nullable InodeId lookedUp)
         implements NamespaceCommand<UnlinkCommand.Plan> {
+    /** A command that pins nothing. */
+    public UnlinkCommand(InodeId parent, Name name, boolean directory) {
+        this(parent, name, directory, null);
+    }
+
     /** The rows that apply needs. */
     public record Plan(InodeRow parent, EntryRow entry, InodeRow victim) {}
 
@@ -51,7 +60,7 @@ public record UnlinkCommand(InodeId parent, Name name, boolean directory)
             holder.addLinks(-1);
         }
         InodeRow victim = removeLink(tables, plan.victim, origin.timeNs());
-        boolean gone = Orphans.removeIfUnused(tables, victim);
+        boolean gone = Orphans.removeOrPin(tables, victim, lookedUp, origin.session());
         return new CommandOutcome(
                 null,
                 gone ? null : victim.attributes(),

@@ -69,7 +69,8 @@ public final class CommandCodec {
                             UnlinkCommandValue.newBuilder()
                                     .setParent(c.parent().value())
                                     .setName(bytes(c.name()))
-                                    .setDirectory(c.directory()));
+                                    .setDirectory(c.directory())
+                                    .setLookedUp(valueOrZero(c.lookedUp())));
             case RenameCommand c -> out.setRename(encode(c));
             case SetAttributesCommand c -> out.setSetAttributes(encode(c));
             case SetXattrCommand c ->
@@ -127,6 +128,7 @@ public final class CommandCodec {
                 .setNewParent(c.newParent().value())
                 .setNewName(bytes(c.newName()))
                 .setFlags(c.flags())
+                .setLookedUp(valueOrZero(c.lookedUp()))
                 .build();
     }
 
@@ -186,7 +188,10 @@ public final class CommandCodec {
             case UNLINK -> {
                 UnlinkCommandValue v = in.getUnlink();
                 yield new UnlinkCommand(
-                        new InodeId(v.getParent()), name(v.getName()), v.getDirectory());
+                        new InodeId(v.getParent()),
+                        name(v.getName()),
+                        v.getDirectory(),
+                        inodeOrNull(v.getLookedUp()));
             }
             case RENAME -> decode(in.getRename());
             case SET_ATTRIBUTES -> decode(in.getSetAttributes());
@@ -232,7 +237,16 @@ public final class CommandCodec {
                 name(v.getOldName()),
                 new InodeId(v.getNewParent()),
                 name(v.getNewName()),
-                v.getFlags());
+                v.getFlags(),
+                inodeOrNull(v.getLookedUp()));
+    }
+
+    private static long valueOrZero(@Nullable InodeId inode) {
+        return inode == null ? 0 : inode.value();
+    }
+
+    private static @Nullable InodeId inodeOrNull(long value) {
+        return value == 0 ? null : new InodeId(value);
     }
 
     private static SetAttributesCommand decode(SetAttributesCommandValue v) {

@@ -67,7 +67,8 @@ public final class UnlinkGrace {
 
     /**
      * A pin was sent without the file's lock, and is answered or given up. If the file was closed
-     * meanwhile, its unpin may have overtaken the pin, and is repeated. Takes no lock.
+     * meanwhile, its unpin may have overtaken the pin, and is repeated. The same holds for a pin
+     * that unlink or rename has made. Takes no lock.
      */
     public void onPinSent(InodeId inode) {
         FileState state = states.ifPresent(inode);

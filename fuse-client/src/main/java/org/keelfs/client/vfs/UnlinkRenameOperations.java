@@ -30,8 +30,11 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 import org.keelfs.namespace.CommandOutcome;
 import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.Orphans;
 import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.UnlinkCommand;
+import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.SubmitReply;
 
 /** unlink, rmdir and rename, and the fate of an inode that loses a name. */
 final class UnlinkRenameOperations {
@@ -90,8 +93,10 @@ final class UnlinkRenameOperations {
             prefetcher.onRemovingDirectory(call);
         }
         IssuedCommand unlink =
-                writer.issue(call.caller(), new UnlinkCommand(parent, name, directory));
-        if (tryRemoveLocally(call, unlink, victim, parent, parent) != null) {
+                writer.issue(
+                        call.caller(), new UnlinkCommand(parent, name, directory, victim.inode()));
+        if (tryRemoveLocally(call, unlink, victim, parent, parent) instanceof CommandOutcome done) {
+            notePin(done, victim.inode());
             return;
         }
         call.beforeWait();
@@ -99,7 +104,7 @@ final class UnlinkRenameOperations {
         boolean pinned = pinIfOpen(victim, mayKeep(victim), commands);
         commands.add(unlink);
         try (DirectoryChange change = names.beginChange(parent, victim.inode())) {
-            CommandOutcome done = change.submit(commands);
+            CommandOutcome done = change.submit(commands, reply -> notePins(reply, victim.inode()));
             change.remove(name);
             onRemoved(done, victim, pinned);
         } finally {
@@ -244,6 +249,20 @@ final class UnlinkRenameOperations {
         }
     }
 
+    /** The answer may come after the caller has given up. Takes no lock. */
+    private void notePins(SubmitReply reply, @Nullable InodeId lookedUp) {
+        reply.getResultsList().forEach(result -> notePin(CommandCodec.decode(result), lookedUp));
+    }
+
+    /** The command pins a file that has come under the name since the lookup. */
+    private void notePin(CommandOutcome done, @Nullable InodeId lookedUp) {
+        if (done.unlinked() != null
+                && done.inode() instanceof Attributes victim
+                && Orphans.isPinnedByRemoval(victim, lookedUp)) {
+            kept.onPinSent(victim.inode());
+        }
+    }
+
     private void onSent(@Nullable Attributes victim, boolean pinned) {
         if (pinned && victim != null) {
             kept.onPinSent(victim.inode());
@@ -270,7 +289,8 @@ final class UnlinkRenameOperations {
         NamespaceOperations.checkLength(newName);
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
-        var command = new RenameCommand(oldParent, oldName, newParent, newName, flags);
+        InodeId lookedUp = (victim == null ? source : victim).inode();
+        var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);
         boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);
                 Reservation back =
@@ -329,7 +349,8 @@ final class UnlinkRenameOperations {
                         asked.oldName(),
                         asked.newParent(),
                         asked.newName(),
-                        flags);
+                        flags,
+                        asked.lookedUp());
         try {
             rename(call, command, source, null);
             return true;
@@ -351,7 +372,10 @@ final class UnlinkRenameOperations {
         IssuedCommand rename = writer.issue(call.caller(), command);
         boolean same = victim != null && victim.inode().equals(source.inode());
         Attributes taken = replaces && !same ? victim : null;
-        if (!whitesOut && tryRemoveLocally(call, rename, taken, oldParent, newParent) != null) {
+        if (!whitesOut
+                && tryRemoveLocally(call, rename, taken, oldParent, newParent)
+                        instanceof CommandOutcome done) {
+            notePin(done, command.lookedUp());
             return;
         }
         call.beforeWait();
@@ -363,7 +387,7 @@ final class UnlinkRenameOperations {
         try (NamespaceWriter.PendingChange _ = writer.change(moved);
                 DirectoryChange from = names.beginChange(oldParent);
                 DirectoryChange to = names.beginChange(newParent)) {
-            CommandOutcome done = to.submit(commands);
+            CommandOutcome done = to.submit(commands, reply -> notePins(reply, command.lookedUp()));
             from.settled();
             noteRenamed(command, done, from, to);
             onRemoved(done, victim, pinned);

@@ -1,6 +1,8 @@
 package org.keelfs.client.vfs;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.google.protobuf.MessageLite;
 import java.util.List;
@@ -10,6 +12,8 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.buffer.PayloadBuffer;
+import org.keelfs.client.api.Created;
+import org.keelfs.client.api.OpenFlags;
 import org.keelfs.client.meta.Replies;
 import org.keelfs.client.namespace.OneMountServer;
 import org.keelfs.model.Caller;
@@ -84,9 +88,12 @@ class ReplacedMeanwhileTest {
 
     /** Returns the file that has the target's name after the lookup. */
     private InodeId replaceTargetMeanwhile() {
-        meanwhile =
-                () -> elsewhere(new RenameCommand(InodeId.ROOT, OTHER, InodeId.ROOT, TARGET, 0));
+        meanwhile = this::renameOtherToTarget;
         return createElsewhere(OTHER);
+    }
+
+    private void renameOtherToTarget() {
+        elsewhere(new RenameCommand(InodeId.ROOT, OTHER, InodeId.ROOT, TARGET, 0));
     }
 
     private void renameOverTarget() {
@@ -94,12 +101,50 @@ class ReplacedMeanwhileTest {
         mount.vfs.rename(OneMount.CALL, InodeId.ROOT, SOURCE, InodeId.ROOT, TARGET, 0);
     }
 
+    private void assertDroppedLater(InodeId removed) {
+        assertEquals(List.of(), abandoned);
+        mount.vfs.sendSettled();
+        assertEquals(List.of(removed), abandoned);
+        assertFalse(server.knows(removed));
+    }
+
+    /** No recall pins the file: the server does not recall the leases of the mount that asks. */
+    private void assertOpenFileOutlives(Runnable removal) {
+        Created made =
+                mount.vfs.create(OneMount.CALL, InodeId.ROOT, OTHER, 0644, OpenFlags.EXCLUSIVE);
+        InodeId file = made.entry().attributes().inode();
+        meanwhile = this::renameOtherToTarget;
+        removal.run();
+        mount.vfs.sendSettled();
+        assertTrue(server.knows(file), "open");
+        assertEquals(List.of(), abandoned);
+        mount.vfs.release(OneMount.CALL, file, made.opened().handle(), 0, false);
+        assertFalse(server.knows(file), "closed");
+    }
+
+    @Test
+    void anOpenFileOutlivesAnUnlinkThatLookedUpAnotherFile() {
+        createTargetWithTwoLinks();
+        assertOpenFileOutlives(() -> mount.vfs.unlink(OneMount.CALL, InodeId.ROOT, TARGET));
+    }
+
+    @Test
+    void anOpenFileOutlivesARenameThatLookedUpAnotherFile() {
+        createTargetWithTwoLinks();
+        assertOpenFileOutlives(this::renameOverTarget);
+    }
+
+    @Test
+    void anOpenFileOutlivesARenameThatLookedUpNoFile() {
+        assertOpenFileOutlives(this::renameOverTarget);
+    }
+
     @Test
     void unlinkDropsTheFileThatTheServerRemoved() {
         createTargetWithTwoLinks();
         InodeId removed = replaceTargetMeanwhile();
         mount.vfs.unlink(OneMount.CALL, InodeId.ROOT, TARGET);
-        assertEquals(List.of(removed), abandoned);
+        assertDroppedLater(removed);
     }
 
     @Test
@@ -107,14 +152,14 @@ class ReplacedMeanwhileTest {
         createTargetWithTwoLinks();
         InodeId removed = replaceTargetMeanwhile();
         renameOverTarget();
-        assertEquals(List.of(removed), abandoned);
+        assertDroppedLater(removed);
     }
 
     @Test
     void renameDropsAFileThatItsLookupDidNotFind() {
         InodeId removed = replaceTargetMeanwhile();
         renameOverTarget();
-        assertEquals(List.of(removed), abandoned);
+        assertDroppedLater(removed);
     }
 
     /** A program here may open the file during the unlink, and no recall pins it then. */
