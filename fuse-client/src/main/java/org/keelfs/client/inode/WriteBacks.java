@@ -87,13 +87,18 @@ public final class WriteBacks {
     }
 
     /**
-     * Whether no program can miss the changes of a file.
+     * Marks a closed file as gone if the server says so, and returns whether it did. No program can
+     * miss the changes of such a file. Takes no lock.
      *
      * @param refusal why they were not stored, or null
      */
-    public boolean isClosedAndGone(InodeId inode, @Nullable Errno refusal) {
+    public boolean markIfGone(InodeId inode, @Nullable Errno refusal) {
         FileState state = states.ifPresent(inode);
-        return refusal == Errno.ESTALE && (state == null || !state.handles.isOpen());
+        boolean gone = refusal == Errno.ESTALE && (state == null || !state.handles.isOpen());
+        if (gone && state != null) {
+            state.handles.markGone();
+        }
+        return gone;
     }
 
     /**
@@ -102,7 +107,7 @@ public final class WriteBacks {
      * ({@link UnlinkGrace}).
      */
     public boolean dropIfGone(InodeId inode) {
-        if (!isClosedAndGone(inode, data.failure(inode))) {
+        if (!markIfGone(inode, data.failure(inode))) {
             return false;
         }
         unsent.remove(inode);

@@ -239,7 +239,7 @@ final class Recalls implements RecallTarget {
     }
 
     private void reportLoss(InodeId inode, Errno errno, String what) {
-        if (!writeBacks.isClosedAndGone(inode, errno)) {
+        if (!writeBacks.markIfGone(inode, errno)) {
             LOG.error("{}: {}", inode, what);
             states.onError(inode, errno);
         }

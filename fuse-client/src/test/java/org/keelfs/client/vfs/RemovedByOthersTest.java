@@ -225,6 +225,9 @@ class RemovedByOthersTest {
             if (closed) {
                 other.vfs.release(CALL, file, handle, 0, false);
             }
+            var unlink = new UnlinkCommand(InodeId.ROOT, NAME, false);
+            var _ = server.apply(new IssuedCommand(Caller.ROOT, 5, unlink));
+            assertFalse(server.knows(file));
             other.vfs.leaseReturns().onRecalls(Replies.recall(file, Long.MAX_VALUE));
             await().until(() -> dropped.get() && !other.leases.holds(file, LeaseMode.READ));
             return other.vfs.finalFlush().lost().size();
