@@ -18,7 +18,7 @@ import org.keelfs.model.Name;
  * @param newParent directory of the new name
  * @param newName the new name; an existing entry is replaced
  * @param flags RENAME_NOREPLACE 1, RENAME_EXCHANGE 2, RENAME_WHITEOUT 4
- * @param lookedUp the inode that the mount has found under the new name; the source if the name was
+ * @param lookedUp the inode that the mount has found under the new name; newParent if the name was
  *     free. Any other regular file that loses its last name is pinned for the session. Null:
  *     nothing is pinned
  */

@@ -289,7 +289,7 @@ final class UnlinkRenameOperations {
         NamespaceOperations.checkLength(newName);
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
-        InodeId lookedUp = (victim == null ? source : victim).inode();
+        InodeId lookedUp = victim == null ? newParent : victim.inode();
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);
         boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);

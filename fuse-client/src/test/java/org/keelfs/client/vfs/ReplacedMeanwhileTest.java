@@ -139,6 +139,21 @@ class ReplacedMeanwhileTest {
         assertOpenFileOutlives(this::renameOverTarget);
     }
 
+    /** Two mounts rotate the same log. */
+    @Test
+    void anOpenFileOutlivesARenameThatLookedItUpAsItsSource() {
+        Created made =
+                mount.vfs.create(OneMount.CALL, InodeId.ROOT, OTHER, 0644, OpenFlags.EXCLUSIVE);
+        meanwhile =
+                () -> {
+                    renameOtherToTarget();
+                    var _ = createElsewhere(OTHER);
+                };
+        mount.vfs.rename(OneMount.CALL, InodeId.ROOT, OTHER, InodeId.ROOT, TARGET, 0);
+        mount.vfs.sendSettled();
+        assertTrue(server.knows(made.entry().attributes().inode()));
+    }
+
     @Test
     void unlinkDropsTheFileThatTheServerRemoved() {
         createTargetWithTwoLinks();
