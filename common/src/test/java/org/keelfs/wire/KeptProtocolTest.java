@@ -7,6 +7,8 @@ import com.google.protobuf.Descriptors.EnumDescriptor;
 import com.google.protobuf.Descriptors.FieldDescriptor;
 import com.google.protobuf.Descriptors.FileDescriptor;
 import java.io.IOException;
+import java.lang.reflect.Field;
+import java.lang.reflect.Modifier;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -27,8 +29,8 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.tables.Family;
 
 /**
- * The numbers of calls, fields and constants keep the meaning that they had in the last release. A
- * release copies {@code common/target/protocol.txt} over the kept list.
+ * The numbers of calls, fields, constants and key prefixes keep the meaning that they had in the
+ * last release. A release copies {@code common/target/protocol.txt} over the kept list.
  */
 final class KeptProtocolTest {
     private static final Path MODULE = Path.of(System.getProperty("keelfs.root", ".."), "common");
@@ -56,6 +58,9 @@ final class KeptProtocolTest {
         addOrdinals(QuotaAccount.Kind.values());
         addOrdinals(RegisterReply.Reason.values());
         addOrdinals(ReplicaState.Status.values());
+        for (String type : List.of("Keys", "StoredAudit", "StoredNodeSets", "StoredPacks")) {
+            addKeyPrefixes(Class.forName("org.keelfs.tables." + type));
+        }
         Files.write(
                 Files.createDirectories(MODULE.resolve("target")).resolve("protocol.txt"), present);
 
@@ -97,6 +102,22 @@ final class KeptProtocolTest {
     private void addConstants(EnumDescriptor type) {
         for (var value : type.getValues()) {
             present.add(type.getFullName() + " " + value.getNumber() + " " + value.getName());
+        }
+    }
+
+    /** Adds the constants of one byte. Each begins the keys of a table. */
+    private void addKeyPrefixes(Class<?> type) throws IllegalAccessException {
+        for (Field field : type.getDeclaredFields()) {
+            if (Modifier.isStatic(field.getModifiers())) {
+                field.setAccessible(true);
+                Object value = field.get(null);
+                if (value instanceof byte[] key && key.length == 1) {
+                    value = key[0];
+                }
+                if (value instanceof Byte prefix) {
+                    present.add(type.getSimpleName() + " " + prefix + " " + field.getName());
+                }
+            }
         }
     }
 

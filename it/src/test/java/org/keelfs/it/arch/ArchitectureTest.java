@@ -6,6 +6,7 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPac
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaAccess;
@@ -32,12 +33,24 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.meta.MetadataSession;
 
-/** Who may import whom. A package that does not exist yet breaks no rule. */
+/** Who may import whom. A rule that names a missing package, or matches no class, fails. */
 final class ArchitectureTest {
     private static final String ROOT = "org.keelfs.";
 
+    private static final JavaClasses CLASSES =
+            new ClassFileImporter()
+                    .withImportOption(location -> !location.contains("/test-classes/"))
+                    .importPackages("org.keelfs");
+
     private static final String[] STATE_MACHINES =
-            packages("register..", "lease..", "layout..", "lock..", "replicaset..", "namespace..");
+            packages(
+                    "register..",
+                    "lease..",
+                    "layout..",
+                    "lock..",
+                    "replicaset..",
+                    "namespace..",
+                    "replication..");
 
     /** Composition roots: the packages that wire a process together, and the command line. */
     private static final String[] ROOTS =
@@ -45,11 +58,6 @@ final class ArchitectureTest {
 
     private static final String[] SYSTEM_CALLS =
             packages("client.vfs", "client.directory", "client.inode", "client.kernel");
-
-    private static final JavaClasses CLASSES =
-            new ClassFileImporter()
-                    .withImportOption(location -> !location.contains("/test-classes/"))
-                    .importPackages("org.keelfs");
 
     /** base, model, state machines, and above them whatever moves bytes. */
     @Nested
@@ -67,16 +75,21 @@ final class ArchitectureTest {
         @Test
         void machinesImportBaseModelAndEachOther() {
             for (String machine : STATE_MACHINES) {
-                uses(
-                        machine.substring(ROOT.length()),
-                        "base..",
-                        "model..",
-                        "register..",
-                        "lease..",
-                        "layout..",
-                        "lock..",
-                        "replicaset..",
-                        "namespace..");
+                var allowed =
+                        new ArrayList<>(
+                                List.of(
+                                        "base..",
+                                        "model..",
+                                        "register..",
+                                        "lease..",
+                                        "layout..",
+                                        "lock..",
+                                        "replicaset..",
+                                        "namespace.."));
+                if (machine.endsWith(".replication..")) {
+                    allowed.add("tables.."); // The replicated log carries encoded rows.
+                }
+                uses(machine.substring(ROOT.length()), allowed.toArray(String[]::new));
             }
         }
     }
@@ -561,7 +574,7 @@ final class ArchitectureTest {
     }
 
     private static void check(ArchRule rule) {
-        rule.allowEmptyShould(true).check(CLASSES);
+        rule.allowEmptyShould(false).check(CLASSES);
     }
 
     /** A call, a reference or a field access on {@code owner}; on any member if none is named. */
@@ -594,6 +607,13 @@ final class ArchitectureTest {
     private static String[] packagesOf(List<String> names) {
         return names.stream()
                 .map(name -> name.startsWith(ROOT) ? name : ROOT + name)
+                .map(ArchitectureTest::existing)
                 .toArray(String[]::new);
+    }
+
+    /** A rule about several packages would still match classes after one package has moved. */
+    private static String existing(String pattern) {
+        assertTrue(CLASSES.stream().anyMatch(resideInAPackage(pattern)), "no package " + pattern);
+        return pattern;
     }
 }

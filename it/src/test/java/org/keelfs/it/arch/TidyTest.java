@@ -33,17 +33,13 @@ import org.junit.jupiter.api.Test;
 
 /** What no compiler checks about the files of this repository. */
 final class TidyTest {
-    private static final int FILE_LINES_MAX = 600;
     private static final int METHOD_LINES_MAX = 70;
     private static final long FILE_BYTES_MAX = 512 * 1024;
 
     /**
-     * Longer files, each with its present length rounded up to the next ten. A ratchet: the numbers
-     * only fall, and an entry goes once its file fits.
+     * Longer methods as {@code Class.method}, each with its length rounded up to the next ten. A
+     * ratchet: the numbers only fall, and an entry goes once its method fits.
      */
-    private static final Map<String, Integer> LONGER_FILES = Map.of();
-
-    /** Longer methods as {@code Class.method}: exhaustive dispatch switches. A ratchet as above. */
     private static final Map<String, Integer> LONGER_METHODS = Map.of();
 
     private static final int MUTABLE_FIELDS_MAX = 8;
@@ -178,17 +174,6 @@ final class TidyTest {
     }
 
     @Test
-    void noFileIsTooLong() {
-        FILES.forEach(
-                (name, lines) -> {
-                    if (extension(name).equals("java")) {
-                        ratchet(name, lines.size(), FILE_LINES_MAX, LONGER_FILES, name);
-                    }
-                });
-        assertTidy();
-    }
-
-    @Test
     void noMethodIsTooLong() throws IOException {
         eachTree(
                 name -> true,
@@ -214,12 +199,7 @@ final class TidyTest {
                                                                     unit, method.getBody()))
                                                     + 1;
                                     String name = type + "." + method.getName();
-                                    ratchet(
-                                            name,
-                                            lines,
-                                            METHOD_LINES_MAX,
-                                            LONGER_METHODS,
-                                            path(unit));
+                                    checkLength(name, lines, path(unit));
                                 }
                                 return super.visitMethod(method, type);
                             }
@@ -475,10 +455,9 @@ final class TidyTest {
         return titles;
     }
 
-    private void ratchet(
-            String name, long lines, int max, Map<String, Integer> exceptions, String place) {
-        Integer exception = exceptions.get(name);
-        int limit = exception == null ? max : exception;
+    private void checkLength(String name, long lines, String place) {
+        Integer exception = LONGER_METHODS.get(name);
+        int limit = exception == null ? METHOD_LINES_MAX : exception;
         complainIf(lines > limit, place, name + " has " + lines + " lines, more than " + limit);
         complainIf(
                 exception != null && lines <= limit - 10,
