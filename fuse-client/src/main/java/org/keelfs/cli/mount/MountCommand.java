@@ -18,6 +18,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.Mount;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.DaemonProcess;
 import org.slf4j.Logger;
@@ -31,7 +32,8 @@ import picocli.CommandLine.Parameters;
         name = "mount",
         description = {
             "Mounts a volume and serves it until it is unmounted or stopped by a signal.",
-            "`keelfs umount DIR`, SIGTERM and SIGINT save everything and unmount."
+            "`keelfs umount DIR`, SIGTERM and SIGINT save everything and unmount.",
+            "A mount on DIR whose process has died is replaced."
         })
 public final class MountCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
@@ -62,7 +64,9 @@ public final class MountCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path mountPoint = mountPoint();
+        Path named = MountTable.pointAt(directory);
+        boolean replacesDeadMount = MountPoint.isDead(named);
+        Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
         MountConfig concluded = settings(mountPoint).conclude();
         openAllJars();
         BootWaits.awaitClock(concluded.cert());
@@ -77,7 +81,20 @@ public final class MountCommand implements Callable<Integer> {
                                 Printable.of(concluded.rack()));
                     }
                     DaemonProcess.ready();
+                    if (replacesDeadMount) {
+                        exportAgain(mountPoint);
+                    }
                 });
+    }
+
+    private static void exportAgain(Path mountPoint) {
+        try {
+            NfsExport.onReplaced(mountPoint);
+        } catch (IOException | CliException e) {
+            LOG.warn("Restart the NFS server, if it exports {}: {}", mountPoint, e.getMessage());
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     /**
@@ -116,8 +133,7 @@ public final class MountCommand implements Callable<Integer> {
         return settings;
     }
 
-    private Path mountPoint() throws IOException {
-        Path mountPoint = MountTable.pointAt(directory);
+    private Path freeMountPoint(Path mountPoint) throws IOException {
         if (MountTable.typeAt(mountPoint).isPresent()) {
             throw new CliException(
                     ExitCode.IN_USE, "something is mounted at " + directory + " already");

@@ -160,6 +160,16 @@ record NfsExport(int id, Path mount, String network, boolean readOnly) {
         }
     }
 
+    /**
+     * Restarts the NFS server if it exports a dead mount that has just been replaced. systemd can
+     * miss the short moment without a mount, and the server would keep the dead one.
+     */
+    static void onReplaced(Path mount) throws IOException, InterruptedException {
+        if (all().stream().anyMatch(export -> export.mount.equals(mount))) {
+            SystemdServices.command("systemctl", "try-restart", "--no-block", UNIT);
+        }
+    }
+
     /** A server that fails at its start is started again and again, so systemd reports no error. */
     private static void awaitServer() throws InterruptedException {
         long deadlineNs = System.nanoTime() + START_TIMEOUT.toNanos();

@@ -45,6 +45,7 @@ public final class KernelMount extends MountLife {
                     threads(Notifier.THREADS, "fuse-notify-"),
                     threads(Notifier.NAME_THREADS, "fuse-names-"),
                     requests);
+    private final KillWatchdog watchdog = new KillWatchdog();
     private final List<Device> devices = new ArrayList<>();
     private final AtomicInteger readersLeft = new AtomicInteger();
     private final ScheduledExecutorService watch =
@@ -62,7 +63,8 @@ public final class KernelMount extends MountLife {
     }
 
     /**
-     * Checks that the directory can be used as a mount point. Removes a dead mount there first.
+     * Checks that the directory can be used as a mount point. {@link #start} replaces a dead mount
+     * there.
      *
      * @throws MountException with a message for the user
      */
@@ -83,10 +85,12 @@ public final class KernelMount extends MountLife {
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
         MountOptions allowed = options.within(fileSystem.rights());
+        unmountDeadPredecessor();
         Device device = Mounting.mount(dir(), allowed);
         devices.add(device);
         onMounted();
         try {
+            watchdog.start(dir());
             Negotiation negotiation = negotiate(device, allowed);
             notifier.connect(device, negotiation);
             LOG.info(
@@ -180,6 +184,7 @@ public final class KernelMount extends MountLife {
     /** Returns false while a notification is still in progress. */
     @CanIgnoreReturnValue
     private boolean endThreads() {
+        watchdog.stop();
         watch.shutdown();
         waiters.shutdown();
         return notifier.end();

@@ -3,12 +3,13 @@ package org.keelfs.fuse.kernel;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
-import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.Processes;
 import org.slf4j.Logger;
@@ -23,19 +24,30 @@ public final class MountPoint {
     /** Users to name in a message. The others are counted. */
     private static final int USERS_NAMED_MAX = 5;
 
+    /** The kernel answers for a dead mount at once. The time is for a busy host. */
+    private static final Duration PROBE_TIMEOUT = Duration.ofSeconds(5);
+
+    /** ENOTCONN, or ECONNABORTED if the process has died during the call. */
+    private static final Pattern DISCONNECTED =
+            Pattern.compile("(not connected|connection abort)$");
+
     /** A line of mountinfo: "major:minor", file system type, source. */
     public record Mounted(String device, String type, String source) {}
 
     private MountPoint() {}
 
     /**
-     * The real path of a directory that can be used as a mount point.
+     * The real path of a directory that can be used as a mount point. A dead mount stays on it:
+     * programs would write to the local disk until the new mount is ready.
      *
      * @throws MountException with the reason why it cannot
      */
     public static Path checked(Path dir, List<Path> ownDirectories) {
         Path absolute = dir.toAbsolutePath().normalize();
-        clearStale(absolute);
+        if (isDead(absolute)) {
+            refuseOwn(absolute, ownDirectories);
+            return absolute;
+        }
         Path real = real(absolute);
         Mounted mounted = mountedOn(real);
         if (mounted != null) {
@@ -47,24 +59,32 @@ public final class MountPoint {
         return real;
     }
 
-    /** Removes a mount whose process died. Such a mount answers ENOTCONN to everything. */
-    private static void clearStale(Path dir) {
+    /**
+     * Whether the topmost mount on this real path is a FUSE mount whose connection has ended, as
+     * after kill -9 of its process. A mount that does not answer within five seconds is not dead.
+     */
+    public static boolean isDead(Path dir) {
         Mounted mounted = mountedOn(dir);
         if (mounted == null || !mounted.type.startsWith("fuse")) {
-            return;
+            return false;
         }
+        // The kernel answers stat(2) from its cache, but never statfs(2). A child makes the call,
+        // because it may hang.
+        var statfs = new ProcessBuilder("stat", "--file-system", "--format=", dir.toString());
+        statfs.environment().put("LC_ALL", "C");
         try {
-            Files.getLastModifiedTime(dir);
-        } catch (FileSystemException e) {
-            if (e.getReason() != null && e.getReason().contains("not connected")) {
-                LOG.warn(
-                        "{} was left by a process that died ({}); unmounting it",
-                        dir,
-                        mounted.source);
-                Mounting.unmount(dir, true);
+            Process process = statfs.start();
+            try {
+                return process.waitFor(PROBE_TIMEOUT)
+                        && DISCONNECTED.matcher(process.errorReader().readAllAsString()).find();
+            } finally {
+                process.destroyForcibly();
             }
         } catch (IOException e) {
-            LOG.debug("{}: {}", dir, e.toString());
+            throw new MountException("cannot run stat: " + e.getMessage(), e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new MountException("interrupted while checking " + dir, e);
         }
     }
 

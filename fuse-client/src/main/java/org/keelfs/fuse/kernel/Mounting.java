@@ -163,22 +163,28 @@ final class Mounting {
         }
     }
 
-    /** Ends the connection of a mount by force. Problems are logged. */
-    static void abort(Path dir, MountPoint.Mounted mounted) {
+    /** The file of fusectl that ends the connection of a mount. Root mounts fusectl if needed. */
+    static Path abortFile(MountPoint.Mounted mounted) {
         String minor = mounted.device().substring(mounted.device().indexOf(':') + 1);
         Path connection = CONNECTIONS.resolve(minor);
         if (!Files.exists(connection) && isRoot()) {
             int _ = Libc.CALLS.mount("fusectl", CONNECTIONS.toString(), "fusectl", 0, "");
         }
+        return connection.resolve("abort");
+    }
+
+    /** Ends the connection of a mount by force. Problems are logged. */
+    static void abort(Path dir, MountPoint.Mounted mounted) {
+        Path abort = abortFile(mounted);
         try {
-            Files.writeString(connection.resolve("abort"), "1");
+            Files.writeString(abort, "1");
             LOG.info("aborted the connection of {}", dir);
         } catch (IOException e) {
             LOG.error(
-                    "cannot abort the connection of {}; as root: mount -t fusectl none {}; echo 1 > {}/abort",
+                    "cannot abort the connection of {}; as root: mount -t fusectl none {}; echo 1 > {}",
                     dir,
                     CONNECTIONS,
-                    connection,
+                    abort,
                     e);
         }
     }

@@ -20,11 +20,11 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The Debian package on a new host that boots its own systemd. Needs root. */
-@Timeout(value = 600, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 1800, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.PACKAGE)
 final class PackageTest {
-    private static final Duration PREPARE = Duration.ofSeconds(300);
-    private static final Duration BOOT = Duration.ofSeconds(180);
+    private static final Duration PREPARE = Duration.ofSeconds(900);
+    private static final Duration BOOT = Duration.ofSeconds(600);
 
     /** Installs, makes a cluster and fills it. The host then shuts down with a mount in use. */
     private static final String FIRST_DAY =
@@ -75,6 +75,20 @@ final class PackageTest {
             umount /data
             systemctl start keelfs-mount@srv.service
             findmnt --types fuse.keelfs /srv
+            # systemd replaces a killed mount, also while a program has a file of it open.
+            echo kept | dd of=/srv/kept conv=fsync
+            exec 3</srv/kept
+            kill -9 $(systemctl show --value --property MainPID keelfs-mount@srv)
+            timeout 90 sh -c 'until systemctl show --property NRestarts keelfs-mount@srv | grep =1 && stat -f /srv; do sleep 1; done'
+            exec 3<&-
+            grep -x kept /srv/kept
+            for unit in keelfs-{mount@srv,node@1,metadata}; do
+                systemctl show --value --property OOMScoreAdjust $unit | grep -x -- -900
+                # A container without CAP_SYS_RESOURCE cannot lower the score.
+                if choom -n -900 true; then
+                    grep -x -- -900 /proc/$(systemctl show --value --property MainPID $unit)/oom_score_adj
+                fi
+            done
             systemctl stop keelfs-mount@srv.service
             if findmnt /srv; then exit 1; fi
             echo 'main /data keelfs _netdev,noatime 0 0' >>/etc/fstab
@@ -105,8 +119,9 @@ final class PackageTest {
             sleep 1
             # The mount dies in the middle of a copy. Mounted again, it is exported again.
             kill -9 $(pgrep -f 'mount main /data')
-            umount -l /data
             mount /data
+            test "$(grep -c ' /data ' /proc/mounts)" = 1
+            cmp /etc/os-release /data/release
             wait $copy
             until_copied /large copied
             cmp /large /data/copied

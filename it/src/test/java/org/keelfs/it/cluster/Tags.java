@@ -3,8 +3,14 @@ package org.keelfs.it.cluster;
 /** The JUnit tags that {@code scripts/test} knows (docs/TESTING.md). */
 public final class Tags {
     /**
-     * A test of the quick tier that measures time, or counts what timers batch. No other test runs
-     * beside it.
+     * The part of {@code --all} that CI adds to the quick tier. A test of a class with this tag
+     * belongs to another part if it has that part's tag.
+     */
+    public static final String CLUSTER = "cluster";
+
+    /**
+     * A test of the part {@link #CLUSTER} that measures time, or counts what timers batch. No other
+     * test runs beside it.
      */
     public static final String ALONE = "alone";
 

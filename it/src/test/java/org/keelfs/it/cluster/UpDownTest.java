@@ -30,6 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.CLUSTER)
 final class UpDownTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 
@@ -121,6 +122,32 @@ final class UpDownTest {
         assertNotEquals(before.remove("mount1"), after.remove("mount1"));
         assertEquals(before, after);
         assertEquals("kept\n", cluster.shell("cat kept", SHELL).orThrow());
+    }
+
+    @Test
+    void mountReplacesADeadMountButNoPausedOne() {
+        String point = cluster.mount(2).toString();
+        String client = cluster.config("client").toString();
+        // The kernel now has the attributes of the root in its cache.
+        cluster.shell("echo kept >again; sync again; stat ../mnt2", SHELL).orThrow();
+        cluster.pause("mount2");
+        Shell.Result refused = cluster.keelfs("mount", "main", point, "--config", client);
+        cluster.kill9("mount2");
+        assertEquals(6, refused.exitCode(), refused::toString);
+
+        Shell.Result failed = cluster.keelfs("mount", "missing", point, "--config", client);
+        assertEquals(4, failed.exitCode(), failed::toString);
+        assertTrue(cluster.mounted().contains(cluster.mount(2)), "no write reaches the local disk");
+
+        String config = cluster.config("mount2").toString();
+        Background mount = cluster.background("mount", "main", point, "--config", config);
+        Cluster.await(
+                SHELL,
+                "the new mount",
+                () -> cluster.shell("cmp again ../mnt2/again", SHELL).exitCode() == 0);
+        cluster.keelfs("umount", point).orThrow();
+        mount.join(SHELL).orThrow();
+        assertEquals(List.of(cluster.mount(1)), cluster.mounted());
     }
 
     @Test

@@ -18,19 +18,23 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountOptions;
+import org.keelfs.fuse.kernel.MountPoint;
 import org.keelfs.it.bench.MemoryFileSystem;
 import org.keelfs.it.bench.MemoryMount;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.model.Caller;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /** The adapter of the kernel protocol over a file system that answers at once. */
+@Tag(Tags.CLUSTER)
 class KernelAdapterTest extends AdapterContract {
     private static final Duration SOON = Duration.ofSeconds(15);
     private static final Call CALL = new Call(Caller.ROOT, 0, 0, true);
@@ -260,6 +264,34 @@ class KernelAdapterTest extends AdapterContract {
                     }
                     assertFalse(MountPrograms.isMounted(where));
                 });
+    }
+
+    @Test
+    void aKilledMountEndsAlthoughANotificationWaitsInTheKernel() throws Exception {
+        Path where = Files.createTempDirectory("keelfs-mount").toRealPath();
+        Process process =
+                MountPrograms.startJava(
+                        Path.of("/dev/null"), DeadlockedMount.class, where.toString());
+        try {
+            Awaitility.await("mounted")
+                    .atMost(Duration.ofMinutes(1))
+                    .until(() -> MountPrograms.isMounted(where));
+            MountPrograms.bash(
+                    where,
+                    """
+                    truncate -s 4096 file; cat file &
+                    until grep -qs '(fuse-notify-0) D' /proc/%1$d/task/*/stat; do sleep 0.1; done
+                    kill -9 %1$d
+                    if wait $!; then exit 1; fi
+                    """
+                            .formatted(process.pid()));
+            assertTrue(process.waitFor(SOON));
+            assertTrue(MountPoint.isDead(where));
+        } finally {
+            process.destroyForcibly();
+            MountPoint.removeDead(where);
+            MountPrograms.clean(where);
+        }
     }
 
     private interface WithProcess {
