@@ -1,11 +1,15 @@
 # shellcheck shell=bash
-# Shared by the scripts: finds or installs what they need. Sourced, never run.
+# Shared by the scripts: messages, the build, and class paths. Sourced, never run.
 
 KEELFS_ROOT="$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)"
-JDK_MIN=25
 
 # shellcheck source=scripts/jvm.sh
 . "$KEELFS_ROOT/scripts/jvm.sh"
+# shellcheck source=scripts/install.sh
+. "$KEELFS_ROOT/scripts/install.sh"
+
+# A long step prints a line this often, to show that it is alive.
+PROGRESS_SECONDS=10
 
 KEELFS_LIB="$KEELFS_ROOT/target/dist/lib"
 
@@ -36,102 +40,94 @@ output_file() {
     printf '%s' "$file"
 }
 
-# ensure_packages COMMAND=PACKAGE...: installs the packages whose command is missing. For a library,
-# COMMAND is its file name (lib*.so*).
-ensure_packages() {
-    local pair probe libraries missing=()
-    libraries="$(PATH="$PATH:/usr/sbin:/sbin" ldconfig -p)"
-    for pair in "$@"; do
-        probe="${pair%%=*}"
-        case "$probe" in
-            lib*.so*) [[ "$libraries" == *"$probe"* ]] || missing+=("${pair#*=}") ;;
-            *) command -v "$probe" >/dev/null || missing+=("${pair#*=}") ;;
-        esac
-    done
-    [ "${#missing[@]}" -eq 0 ] && return 0
-    if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null; then
-        die "missing: ${missing[*]}. Install with: sudo apt-get install ${missing[*]}"
-    fi
-    say "installing ${missing[*]}"
-    local log
-    log="$(mktemp)"
-    if ! { DEBIAN_FRONTEND=noninteractive apt-get install -y -q "${missing[@]}" ||
-        { apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -y -q "${missing[@]}"; }; } \
-        >"$log" 2>&1; then
-        tail -n 5 "$log" >&2
-        die "could not install ${missing[*]}; all output is in $log"
-    fi
-    rm -f "$log"
+# with_progress LABEL COMMAND...: runs a command, whose errors go to standard output too. Meanwhile prints the label
+# and the time to standard error. The pipe ends with the command, so no process stays behind.
+with_progress() {
+    local begun="$SECONDS"
+    {
+        { "${@:2}" </dev/null >&3 2>&3 3>&- || exit; } |
+            until read -r -t "$PROGRESS_SECONDS" || [ "$?" -le 128 ]; do say "$1 ($((SECONDS - begun)) s)"; done
+    } 3>&1
 }
 
-# ensure_postgresql: the server's programs, without the database that Debian's package makes and starts.
-ensure_postgresql() {
-    compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null && return 0
-    ensure_packages pg_createcluster=postgresql-common
-    if [ "$(id -u)" -eq 0 ]; then
-        sed -i 's/^#*create_main_cluster *=.*/create_main_cluster = false/' /etc/postgresql-common/createcluster.conf
-    fi
-    ensure_packages /usr/lib/postgresql/bin/postgres=postgresql
-}
+# await_lock DESCRIPTOR HOLDER: takes the lock of an open file.
+await_lock() { flock -n "$1" || with_progress "waiting for $2" flock "$1"; }
 
-# jdk_version HOME: prints the feature version of the JDK in HOME, or nothing.
-jdk_version() {
-    [ -x "$1/bin/javac" ] || return 0
-    if [ -r "$1/release" ]; then
-        sed -n 's/^JAVA_VERSION="\([0-9]*\).*/\1/p' "$1/release"
-    else
-        "$1/bin/javac" -version 2>&1 | sed -n 's/^javac \([0-9]*\).*/\1/p'
+# mount_obstacle: prints what this user needs for a FUSE mount, or nothing.
+mount_obstacle() {
+    local cap_sys_admin=$((1 << 21)) container="in a container: --device /dev/fuse --cap-add SYS_ADMIN"
+    if [ ! -c /dev/fuse ]; then
+        echo "/dev/fuse (as root: modprobe fuse; $container)"
+    elif ! (: <>/dev/fuse) 2>/dev/null; then
+        echo "access to /dev/fuse (as root: chmod 666 /dev/fuse; $container)"
+    elif ! (("0x$(sed -n 's/^CapBnd:\s*//p' /proc/self/status)" & cap_sys_admin)); then
+        echo "the capability CAP_SYS_ADMIN ($container)"
+    elif [ "$EUID" -ne 0 ] && ! command -v fusermount3 >/dev/null; then
+        echo "root, or fusermount3 (package fuse3)"
+    elif [ "$EUID" -ne 0 ] && grep -q '^NoNewPrivs:\s*1' /proc/self/status; then
+        echo "root, because no_new_privs disables the setuid bit of fusermount3"
     fi
 }
 
-# find_jdk: sets JAVA_HOME to a JDK that is new enough. Searches JAVA_HOME, PATH and the usual place.
-find_jdk() {
-    local home version on_path=""
-    if command -v javac >/dev/null; then
-        on_path="$(dirname "$(dirname "$(readlink -f "$(command -v javac)")")")"
-    fi
-    for home in "${JAVA_HOME:-}" "$on_path" /usr/lib/jvm/*; do
-        [ -n "$home" ] || continue
-        version="$(jdk_version "$home")"
-        if [ "${version:-0}" -ge "$JDK_MIN" ]; then
-            export JAVA_HOME="$home"
-            return 0
-        fi
-    done
-    die "needs a JDK $JDK_MIN or newer and found none in JAVA_HOME, PATH or /usr/lib/jvm." \
-        "Get one from https://adoptium.net (or apt-get install openjdk-$JDK_MIN-jdk where Debian has it)" \
-        "and set JAVA_HOME."
-}
+# need_mounts: ends the script if this user cannot mount.
+need_mounts() { [ -z "$(mount_obstacle)" ] || die "a mount needs $(mount_obstacle)"; }
 
-# run_maven ARGS...: runs Maven with that JDK, in the top directory.
+# run_maven ARGUMENT...: runs Maven in the top directory.
 run_maven() {
-    find_jdk
-    command -v mvn >/dev/null || ensure_packages mvn=maven
-    # Maven's own libraries call what JDK 25 warns about.
-    MAVEN_OPTS="${MAVEN_OPTS:-} --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow" \
-        mvn -f "$KEELFS_ROOT/pom.xml" "$@"
+    ensure_jdk
+    ensure_maven
+    # Maven's own libraries call what JDK 25 warns about. A build ends before C2 has paid for itself.
+    MAVEN_OPTS="-XX:TieredStopAtLevel=1 ${JVM_ARGS[*]} ${MAVEN_OPTS:-}" mvn -f "$KEELFS_ROOT/pom.xml" "$@"
+}
+
+# lock_build: keeps other builds of this checkout away, until descriptor 9 is closed.
+lock_build() {
+    local target="$KEELFS_ROOT/target"
+    { mkdir -p "$target" 2>/dev/null && [ -w "$target" ]; } || die "cannot write to $target: use a clone of your own"
+    exec 9>"$target/build.lock"
+    await_lock 9 "another build"
+}
+
+# build_step LABEL MAVEN_ARGUMENT...: runs Maven under lock_build. A failure prints the errors, and ends the script.
+build_step() {
+    local log="$KEELFS_ROOT/target/build.log"
+    ensure_jdk
+    ensure_maven
+    say "$1"
+    with_progress "$1" run_maven "${@:2}" >"$log" && return 0
+    { grep -m 30 -E '^\[(ERROR|WARNING)\]' "$log" || tail -n 5 "$log"; } >&2
+    die "$1 has failed; all output is in $log"
+}
+
+# build_jars LABEL MAVEN_ARGUMENT...: a build_step that makes the distribution.
+build_jars() {
+    # Libraries of old versions would stay on the class path.
+    local pom
+    for pom in "$KEELFS_ROOT"/{.,*}/pom.xml; do
+        [ ! "$pom" -nt "$KEELFS_LIB" ] || rm -rf "$KEELFS_LIB"
+    done
+    rm -f "$KEELFS_LIB.built"
+    mkdir -p "$KEELFS_LIB"
+    # The stamp has the time of the start: a source that changes during the build is newer.
+    touch "$KEELFS_LIB.begun"
+    build_step "$1" -Dquick package "${@:2}"
+    mv -f "$KEELFS_LIB.begun" "$KEELFS_LIB.built"
 }
 
 # is_built: whether the distribution exists and no source is newer. Tests set KEELFS_CLASSPATH to their
 # own classes instead.
 is_built() {
     [ -z "${KEELFS_CLASSPATH:-}$KEELFS_IMAGE" ] || return 0
-    local newest=("$KEELFS_LIB"/keelfs-fuse-client-*.jar)
-    [ -e "${newest[0]}" ] && [ -z "$(cd "$KEELFS_ROOT" &&
-        find pom.xml {common,storage-node,metadata-server,fuse-client}/{pom.xml,src/main} -newer "${newest[0]}" -print -quit)" ]
+    [ -e "$KEELFS_LIB.built" ] && [ -d "$KEELFS_LIB" ] && [ -z "$(cd "$KEELFS_ROOT" &&
+        find pom.xml {common,storage-node,metadata-server,fuse-client}/{pom.xml,src/main} -newer "$KEELFS_LIB.built" -print -quit)" ]
 }
 
-# ensure_built: builds the distribution when it is missing or old. A lock keeps two builds apart.
+# ensure_built: builds the distribution when it is missing or old.
 ensure_built() {
-    is_built && return 0
-    mkdir -p "$KEELFS_ROOT/target"
-    (
-        flock 9
-        is_built && exit 0
-        say "building Keelfs (the first time this takes a minute or two)"
-        run_maven -q -Dquick -DskipTests -pl fuse-client,storage-node,metadata-server -am package >&2 ||
-            die "the build failed; scripts/mvn package shows it whole"
-    ) 9>"$KEELFS_ROOT/target/build.lock" || exit
+    is_built || (
+        lock_build
+        is_built || build_jars "building Keelfs" -Dmaven.test.skip -pl fuse-client,storage-node,metadata-server -am
+    ) || exit
 }
 
 # classpath: prints the class path of the JVMs of Keelfs.
@@ -147,13 +143,13 @@ classpath() {
 tools_classpath() {
     local built="$KEELFS_ROOT/it/target/quick"
     (
-        flock 9
+        lock_build
         cd "$KEELFS_ROOT" || exit
         [ ! -s "$built/tools-classpath" ] || [ -n "$(find pom.xml ./*/pom.xml ./*/src/main -newer "$built/tools-classpath")" ] || exit 0
-        run_maven -q -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime -DexcludeGroupIds=org.keelfs \
-            -Dmdep.outputFile=target/quick/tools-classpath >&2 || die "the build failed"
+        build_step "building the tools" -Dquick -pl it -am compile dependency:build-classpath -DincludeScope=runtime \
+            -DexcludeGroupIds=org.keelfs -Dmdep.outputFile=target/quick/tools-classpath
         touch "$built/tools-classpath" # Maven does not rewrite a file with the same content.
-    ) 9>"$KEELFS_ROOT/target/build.lock" || exit
+    ) || exit
     printf '%s' "$(classpath):$built/classes:$(<"$built/tools-classpath")"
 }
 

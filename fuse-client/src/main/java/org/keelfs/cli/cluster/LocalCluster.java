@@ -19,7 +19,6 @@ import org.keelfs.base.AtomicFile;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
-import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.security.pki.CertificateAuthority;
@@ -144,18 +143,6 @@ final class LocalCluster {
             AdminConnection.pause();
         }
         return file;
-    }
-
-    /**
-     * Makes the caches with which JVMs are fast from their start, unless this build has them. A
-     * cluster that is in use does not wait for this: programs may be waiting for the process that
-     * is to start.
-     */
-    void train() throws IOException, InterruptedException {
-        if (files().names("mount").stream().noneMatch(name -> Files.exists(pid(name + ".pid")))) {
-            String script = Path.of(Launcher.SCRIPT).resolveSibling("train").toString();
-            int _ = new ProcessBuilder(script, "--if-needed").inheritIO().start().waitFor();
-        }
     }
 
     // ---- settings ----

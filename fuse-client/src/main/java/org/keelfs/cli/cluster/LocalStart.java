@@ -15,6 +15,7 @@ import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.ConfigFiles;
+import org.keelfs.cli.host.Launcher;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -86,7 +87,7 @@ final class LocalStart {
                         MemberList.fileBeside(admin.cert()),
                         status.getMembersList().stream().map(MemberStatus::getMember).toList());
             }
-            if (!missing.isEmpty()) {
+            if (!missing.isEmpty() || size.mounts() == 0) {
                 VolumeCommand.makeMain(server, size.replicas(), password);
                 for (String name : missing) {
                     startMount(name);
@@ -267,7 +268,6 @@ final class LocalStart {
     // ---- end ----
 
     void show() throws IOException {
-
         System.out.println("Keelfs is up in " + cluster.directory());
         var table = new Table().left("PROCESS", "PID", "LOCATION", "LOG");
         var all = new ArrayList<>(servers);
@@ -285,9 +285,44 @@ final class LocalStart {
         table.print();
         System.out.printf(
                 "volume main, %s; password: %s%n", Plural.of(size.replicas(), "replica"), password);
-        System.out.printf(
-                "stop: scripts/down --dir %1$s    state: scripts/keelfs status --dir %1$s%n",
-                cluster.directory());
+        System.out.println("stop: " + command("down", ""));
+    }
+
+    /** Prints three things to try. A shell in the working directory runs them as they are. */
+    void suggest() throws IOException {
+        System.out.println("\nThings to try:");
+        if (size.mounts() == 0) {
+            suggest("echo hello | " + command("keelfs", " put - greeting"), "store a file");
+            suggest(command("keelfs", " get greeting -"), "read it");
+        } else {
+            String written = shellWord(mountPoint("mount1").resolve("greeting"));
+            String read = shellWord(mountPoint("mount" + size.mounts()).resolve("greeting"));
+            suggest("echo hello >%s && cat %s".formatted(written, read), "write and read a file");
+            suggest(command("keelfs", " status"), "show the health of the cluster");
+        }
+        suggest(command("keelfs", " dashboard"), "print a link to the dashboard");
+    }
+
+    private static void suggest(String command, String purpose) {
+        System.out.printf("  %-54s  # %s%n", command, purpose);
+    }
+
+    /** The command line of a script of this checkout, for this cluster. */
+    private String command(String script, String arguments) {
+        String program = shellWord(Path.of(Launcher.SCRIPT).resolveSibling(script));
+        String directory = shellWord(cluster.directory());
+        return (program.contains("/") ? program : "./" + program)
+                + arguments
+                + (directory.equals("run") ? "" : " --dir " + directory);
+    }
+
+    /** A path as one word of a shell, relative if it is below the working directory. */
+    private static String shellWord(Path path) {
+        Path here = Path.of("").toAbsolutePath();
+        String word =
+                (path.startsWith(here) && !path.equals(here) ? here.relativize(path) : path)
+                        .toString();
+        return word.matches("[\\w./-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
     }
 
     private String pid(String name) {

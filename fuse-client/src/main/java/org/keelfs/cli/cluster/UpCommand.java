@@ -62,6 +62,10 @@ public final class UpCommand implements Callable<Integer> {
     @Option(names = "--foreground", description = "Stay, and stop everything on Ctrl-C.")
     boolean foreground;
 
+    /** What this host lacks for a mount, as scripts/up has found. Then only the servers start. */
+    @Option(names = "--mount-needs", hidden = true)
+    @Nullable String mountNeeds;
+
     /** Null: the option is not given. */
     static final class Counts {
         @Option(
@@ -116,9 +120,6 @@ public final class UpCommand implements Callable<Integer> {
         cluster.makeDirectories();
         cluster.remember(size);
         Path password = cluster.password(System.getenv("KEELFS_PASSWORD_FILE"));
-        if (!"off".equals(System.getenv("KEELFS_TRAIN"))) {
-            cluster.train();
-        }
         cluster.makeCertificates(
                 servers, IntStream.rangeClosed(1, size.nodes()).mapToObj(i -> "node" + i).toList());
         cluster.configure(servers, size, racks);
@@ -129,7 +130,9 @@ public final class UpCommand implements Callable<Integer> {
         var processes = new LocalProcesses(cluster, environment);
         var abandon = new Thread(processes::abandon, "abandon");
         Runtime.getRuntime().addShutdownHook(abandon);
-        var start = new LocalStart(cluster, processes, servers, size, password);
+        var running =
+                mountNeeds == null ? size : new LocalCluster.Size(size.nodes(), size.replicas(), 0);
+        var start = new LocalStart(cluster, processes, servers, running, password);
         try {
             start.run();
         } catch (Exception e) {
@@ -138,6 +141,10 @@ public final class UpCommand implements Callable<Integer> {
         }
         var _ = Runtime.getRuntime().removeShutdownHook(abandon);
         start.show();
+        if (mountNeeds != null) {
+            System.out.println("\nNothing is mounted: a mount needs " + mountNeeds + ".");
+        }
+        start.suggest();
         return start.failed();
     }
 

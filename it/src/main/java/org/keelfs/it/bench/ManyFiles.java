@@ -198,7 +198,7 @@ public final class ManyFiles {
                         nodes,
                         "--replicas",
                         nodes);
-        Shell.run(Path.of("/"), Map.of("KEELFS_TRAIN", "off"), command, TIMEOUT).orThrow();
+        Shell.run(Path.of("/"), Map.of(), command, TIMEOUT).orThrow();
     }
 
     /** A mount stores everything before it ends. */

@@ -50,7 +50,7 @@ public final class RestartHealth {
 
     private RestartHealth(String scripts, Path cluster, String nodes) {
         this.cluster = cluster;
-        this.variables = Map.of("SCRIPTS", scripts, "NODES", nodes, "KEELFS_TRAIN", "off");
+        this.variables = Map.of("SCRIPTS", scripts, "NODES", nodes);
     }
 
     public static void main(String[] args) throws IOException {

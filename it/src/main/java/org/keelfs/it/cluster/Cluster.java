@@ -24,9 +24,9 @@ import org.keelfs.node.StorageNodeConfig;
  * own, and {@link #close()} removes it, whatever state it is in. Parts have the names of their
  * configuration: {@code metadata1}, {@code node2}, {@code mount1}.
  *
- * <p>The processes run from the jars of this build, with the caches that {@code scripts/train}
- * makes once. Without jars (Maven's phase {@code test}) they run from the class path of this JVM.
- * Used by one thread at a time.
+ * <p>The processes run from the jars of this build, with the caches of {@code scripts/train} if
+ * there are any. Without jars (Maven's phase {@code test}) they run from the class path of this
+ * JVM. Used by one thread at a time.
  */
 public final class Cluster implements AutoCloseable {
     private static final Duration UP_TIMEOUT = Duration.ofSeconds(180);
@@ -99,7 +99,7 @@ public final class Cluster implements AutoCloseable {
         environment.put("KEELFS_CLASSPATH", classPath(root));
         environment.put("JAVA_HOME", System.getProperty("java.home", ""));
         environment.put("KEELFS_JVM_FLAGS", ASSERTIONS + (builder.optimized ? "" : QUICK_START));
-        // scripts/test trains before the tests begin.
+        // Scripts such as chaos must not train beside other tests.
         environment.put("KEELFS_TRAIN", "off");
     }
 
@@ -461,12 +461,7 @@ public final class Cluster implements AutoCloseable {
     /** Sends a signal to a part's process. */
     public void signal(String part, String signal) {
         long pid = pid(part).orElseThrow(() -> new AssertionError(part + " does not run"));
-        Shell.run(
-                        root,
-                        Map.of(),
-                        List.of("kill", "-" + signal, Long.toString(pid)),
-                        COMMAND_TIMEOUT)
-                .orThrow();
+        Shell.bash(root, Map.of(), "kill -" + signal + " " + pid, COMMAND_TIMEOUT).orThrow();
     }
 
     /** Names of all parts that have a configuration. */
@@ -584,7 +579,11 @@ public final class Cluster implements AutoCloseable {
             Shell.run(
                     root,
                     Map.of(),
-                    List.of("umount", "-l", path.toString()),
+                    List.of(
+                            "sh",
+                            "-c",
+                            "umount -l \"$0\" || fusermount3 -uz \"$0\"",
+                            path.toString()),
                     Duration.ofSeconds(10));
         }
     }

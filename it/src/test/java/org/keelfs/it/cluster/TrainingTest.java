@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The training that scripts/up runs before the first cluster of a build (docs/decisions/0060)
- * cleans up after an interrupt. After kill -9 the next training cleans up.
+ * The training of scripts/train (docs/decisions/0060) cleans up after an interrupt. After kill -9
+ * the next training cleans up.
  */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.PACKAGE)
@@ -47,9 +47,7 @@ final class TrainingTest {
         cluster.close();
     }
 
-    /**
-     * Starts up, and sends a signal to the training when the cluster of the training has a process.
-     */
+    /** Starts a training, and sends it a signal when its cluster has a process. */
     private void signalTraining(String signal) throws IOException {
         // Only up makes this file. A part of a killed training could write its pid file again.
         Path begun = caches.resolve("work/run/log/node3.log");
@@ -57,14 +55,15 @@ final class TrainingTest {
         String script =
                 """
      set -m
-     '%s' --dir '%s' --nodes 1 >/dev/null 2>&1 &
+     '%s' --if-needed >/dev/null 2>&1 &
      until [ -e '%s' ]; do sleep 0.1; done
      kill -%s -- -$!
      wait
      flock '%s/lock' true
      """;
-        Path up = Path.of(System.getProperty("keelfs.root", "."), "scripts/up").toAbsolutePath();
-        String filled = script.formatted(up, cluster.directory(), begun, signal, caches);
+        Path train =
+                Path.of(System.getProperty("keelfs.root", "."), "scripts/train").toAbsolutePath();
+        String filled = script.formatted(train, begun, signal, caches);
         Shell.run(directory, cluster.environment(), List.of("bash", "-c", filled), BEGUN).orThrow();
     }
 
@@ -74,7 +73,7 @@ final class TrainingTest {
         try (Stream<String> mounts = Files.lines(Path.of("/proc/self/mountinfo"))) {
             assertEquals(List.of(), mounts.filter(m -> m.contains(directory.toString())).toList());
         }
-        assertFalse(Files.exists(caches.resolve("tried")), "it goes on at the next up");
+        assertFalse(Files.exists(caches.resolve("tried")), "the training is still due");
     }
 
     /** All processes of the training, by what stands in their environment. */
@@ -98,13 +97,13 @@ final class TrainingTest {
     }
 
     @Test
-    void anInterruptedUpEndsTheTraining() throws IOException {
+    void anInterruptedTrainingLeavesNothing() throws IOException {
         signalTraining("TERM");
         assertNothingIsLeft();
     }
 
     @Test
-    void theNextUpTakesAwayWhatAKilledTrainingLeft() throws IOException {
+    void theNextTrainingTakesAwayWhatAKilledOneLeft() throws IOException {
         signalTraining("KILL");
         assertFalse(trained().isEmpty());
         signalTraining("TERM");

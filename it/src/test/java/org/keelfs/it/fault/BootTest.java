@@ -52,8 +52,7 @@ final class BootTest {
         var environment =
                 Map.of(
                         "ROOT", System.getProperty("keelfs.root"),
-                        "JAVA_HOME", System.getProperty("java.home"),
-                        "KEELFS_TRAIN", "off");
+                        "JAVA_HOME", System.getProperty("java.home"));
         String command = "unshare --net --mount --pid --fork --kill-child --mount-proc bash script";
         Shell.bash(directory, environment, command, SHELL).orThrow();
     }
