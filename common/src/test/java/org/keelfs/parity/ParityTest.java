@@ -11,6 +11,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.base.Errno;
@@ -38,6 +39,7 @@ final class ParityTest {
     }
 
     @Test
+    @DisabledIfSystemProperty(named = "keelfs.without.libisal2", matches = "true")
     void everyCodeSurvivesEveryLossOfItsParityCount() {
         List<ByteBuffer> outputs =
                 Stream.generate(() -> ByteBuffer.allocateDirect(STORED))
@@ -78,6 +80,7 @@ final class ParityTest {
     }
 
     @Test
+    @DisabledIfSystemProperty(named = "keelfs.without.libisal2", matches = "true")
     void theFirstParityIsXor() {
         List<ByteBuffer> all = encoded(ErasureCode.XOR);
         for (int at = 0; at < Payload.CRC_AT; at++) {

@@ -67,7 +67,8 @@ final class TidyTest {
                     new Banned("^\\s*assert\\s", mainOf(), "Invariant.check, which is always on"),
                     new Banned("import .*\\bsun\\.misc\\.", mainOf(), "java.lang.foreign"),
                     new Banned(
-                            "@Disabled|@Enabled(If|On)|\\bassum(e|ing)(True|False|That)\\(",
+                            "@Disabled(?!IfSystemProperty\\(named = (NO_MOUNT|\"keelfs\\.without\\.))"
+                                    + "|@Enabled(If|On)|\\bassum(e|ing)(True|False|That)\\(",
                             mainOf(),
                             "a test that runs; scripts/test says what a host lacks"),
                     new Banned(
@@ -326,18 +327,41 @@ final class TidyTest {
 
     @Test
     void bannedCallsAreNotUsed() {
-        eachLine(
-                Set.of("java"),
-                (place, line) -> {
-                    for (Banned banned : BANNED) {
-                        if (!banned.allowedIn().test(place)
-                                && !place.contains("TidyTest")
-                                && Pattern.compile(banned.pattern()).matcher(line).find()) {
+        for (Banned banned : BANNED) {
+            Pattern pattern = Pattern.compile(banned.pattern());
+            eachLine(
+                    Set.of("java"),
+                    (place, line) -> {
+                        if (pattern.matcher(line).find()
+                                && !banned.allowedIn().test(place)
+                                && !place.contains("TidyTest")) {
                             complain(place, line.strip() + "  (use " + banned.instead() + ")");
                         }
+                    });
+        }
+        assertTidy();
+    }
+
+    @Test
+    void onlyTheSmokeTestsStartAClusterInTheQuickTier() {
+        var cluster = Pattern.compile("Cluster\\.builder|extends (MountTest|AdapterContract)");
+        FILES.forEach(
+                (name, lines) -> {
+                    if (name.matches("it/(?!.*/smoke/).*Test\\.java")
+                            && lines.stream().anyMatch(cluster.asPredicate())) {
+                        complainIf(
+                                count(lines, "@Tag\\(.*") == 0
+                                        && count(lines, " +@Tag\\(.*")
+                                                < Math.max(1, count(lines, " +@\\w*Test\\b.*")),
+                                name,
+                                "starts a cluster, and so needs a tag of Tags");
                     }
                 });
         assertTidy();
+    }
+
+    private static long count(List<String> lines, String pattern) {
+        return lines.stream().filter(Pattern.compile(pattern).asMatchPredicate()).count();
     }
 
     @Test

@@ -39,6 +39,7 @@ import org.keelfs.it.cluster.Tags;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.CLUSTER)
 final class TwoMountsTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final long NAMES_S = 5;

@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Programs that use a few files from several mounts at once, and what they saw. */
-final class HistoryRun implements AutoCloseable {
+public final class HistoryRun implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HistoryRun.class);
     private static final Duration SHELL = Duration.ofSeconds(60);
 
@@ -36,7 +36,7 @@ final class HistoryRun implements AutoCloseable {
     private final List<Path> logs = new ArrayList<>();
     private final List<Integer> mountOf = new ArrayList<>();
 
-    HistoryRun(Cluster cluster, int mounts, Path local) {
+    public HistoryRun(Cluster cluster, int mounts, Path local) {
         this.cluster = cluster;
         this.mounts = mounts;
         this.local = local;
@@ -66,7 +66,7 @@ final class HistoryRun implements AutoCloseable {
     }
 
     /** Makes the objects as the models expect them. */
-    void makeObjects(String directory) {
+    public void makeObjects(String directory) {
         cluster.shell(
                         """
                         mkdir %s; cd %s; mkdir d0 d1; touch list0 list1 sized attributes
@@ -85,7 +85,7 @@ final class HistoryRun implements AutoCloseable {
      * Starts the programs. On a busy host they go on after the seconds, until the history has
      * enough calls to mean something.
      */
-    void start(String directory, int perMount, long seed, long seconds, String flags) {
+    public void start(String directory, int perMount, long seed, long seconds, String flags) {
         // Only a process of the steps takes locks, and tests count these too.
         long calls = seconds * (flags.contains("l") ? 6 : 2);
         for (int worker = 1; worker <= mounts * perMount; worker++) {
@@ -129,7 +129,7 @@ final class HistoryRun implements AutoCloseable {
     }
 
     /** Waits for the programs; when one stands still, tells what everybody is doing. */
-    void join() throws InterruptedException {
+    public void join() throws InterruptedException {
         for (int i = 0; i < workers.size(); i++) {
             Process worker = workers.get(i);
             long size = -1;
@@ -159,7 +159,7 @@ final class HistoryRun implements AutoCloseable {
      *
      * @param faulty whether processes were killed or paused
      */
-    void assertLinearizable(List<Loss> losses, boolean faulty) {
+    public void assertLinearizable(List<Loss> losses, boolean faulty) {
         Findings found;
         try {
             found = new HistoryCheck(logs(), losses, mounts, faulty).findings();

@@ -3,13 +3,16 @@ package org.keelfs.it.posix;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /** System calls answer on the mount what they answer on a local directory. */
+@Tag(Tags.CLUSTER)
 class ConformanceTest extends MountTest {
     /** For longer runs: {@code -Dkeelfs.posix.seeds=200 -Dkeelfs.posix.calls=5000}. */
     private static final long SEEDS = Long.getLong("keelfs.posix.seeds", 5);

@@ -6,11 +6,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.MountOptions;
 import org.keelfs.it.bench.MemoryFileSystem;
+import org.keelfs.it.cluster.Tags;
 
 /** The adapter of jnr-fuse, within the limits of libfuse 2. */
+@Tag(Tags.CLUSTER)
 final class JnrAdapterTest extends AdapterContract {
     /**
      * libfuse 2 knows no such requests, gives names as strings, and has no path for an unlinked

@@ -2,11 +2,14 @@ package org.keelfs.it.posix;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.keelfs.it.cluster.Tags;
 
 /** A directory of many entries: made by several processes, listed, read from cookies, removed. */
 @Timeout(value = 240, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.CLUSTER)
 class LargeDirectoryTest extends MountTest {
     /** For a long run: {@code -Dkeelfs.posix.entries=1000000}. */
     private static final int ENTRIES = Integer.getInteger("keelfs.posix.entries", 20_000);

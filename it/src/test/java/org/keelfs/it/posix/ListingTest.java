@@ -2,9 +2,12 @@ package org.keelfs.it.posix;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Tags;
 
 /** Programs that change a directory while they read it. */
+@Tag(Tags.CLUSTER)
 class ListingTest extends MountTest {
     /** More entries than one answer to the kernel holds. */
     private static final String CHANGE_EACH =

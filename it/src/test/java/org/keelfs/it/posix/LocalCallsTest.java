@@ -1,8 +1,11 @@
 package org.keelfs.it.posix;
 
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.keelfs.it.cluster.Tags;
 
 /** Calls for which the kernel asks the daemon in ways of its own answer as on a local directory. */
+@Tag(Tags.CLUSTER)
 class LocalCallsTest extends MountTest {
     /** The errno of each refusal is in what the tools say. */
     @Test

@@ -1,6 +1,10 @@
 package org.keelfs.it.posix;
 
+import org.junit.jupiter.api.Tag;
+import org.keelfs.it.cluster.Tags;
+
 /** The same where every operation waits: all requests move to virtual threads. */
+@Tag(Tags.CLUSTER)
 final class MovedRequestsTest extends KernelAdapterTest {
     @Override
     boolean moves() {

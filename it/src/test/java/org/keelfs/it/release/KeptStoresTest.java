@@ -19,6 +19,7 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -65,6 +66,7 @@ import org.keelfs.tables.StoredTables;
  * Opens the stores of release 0.1.0 in this process. {@code scripts/kept-stores} has made them, and
  * names their content. {@link ReleaseScriptsTest} starts a whole cluster on them.
  */
+@DisabledIfSystemProperty(named = "keelfs.without.xz-utils", matches = "true")
 final class KeptStoresTest {
     static final Path ARCHIVE =
             Path.of(

@@ -10,6 +10,7 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -20,6 +21,7 @@ import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.ErasureCode;
 import org.keelfs.model.Payload;
@@ -49,6 +51,7 @@ import org.keelfs.wire.proto.PackProto.PackGrant;
 /** A changed client with the role writer tries to change files by packing them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.CLUSTER)
 final class ChangedPackerTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final List<SectorAnswer> REFUSED =

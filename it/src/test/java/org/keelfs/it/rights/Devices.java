@@ -12,7 +12,7 @@ import org.keelfs.it.cluster.Shell;
  * The devices of people, for bash scripts. {@code on DEVICE COMMAND} runs keelfs with the login of
  * a device, and with the password on its standard input.
  */
-record Devices(Cluster cluster, Path home) implements AutoCloseable {
+public record Devices(Cluster cluster, Path home) implements AutoCloseable {
     private static final Duration SHELL = Duration.ofSeconds(200);
 
     private static final String FUNCTIONS =
@@ -37,7 +37,7 @@ record Devices(Cluster cluster, Path home) implements AutoCloseable {
         """;
 
     /** Runs a script, and returns its output. {@code $RUN} is the cluster's directory. */
-    String run(String script) {
+    public String run(String script) {
         Map<String, String> environment = new TreeMap<>(cluster.environment());
         environment.put("HOME", home.toString());
         environment.put("RUN", cluster.directory().toString());

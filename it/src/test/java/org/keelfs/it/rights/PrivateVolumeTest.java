@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -14,6 +15,7 @@ import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.crypto.SlotSecret;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.wire.proto.KeysProto.ChangeKeysRequest;
 import org.keelfs.wire.proto.KeysProto.ReadKeysReply;
 import org.keelfs.wire.proto.KeysProto.SetSlots;
@@ -21,6 +23,7 @@ import org.keelfs.wire.proto.MetadataProto.RoleValue;
 
 /** A private volume with the real commands, against its operator and a former member. */
 @Timeout(value = 400, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.CLUSTER)
 final class PrivateVolumeTest {
     /** Compression leaves random text as it is. */
     private final String secret = UUID.randomUUID().toString().replace("-", "");

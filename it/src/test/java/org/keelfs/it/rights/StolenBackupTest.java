@@ -14,6 +14,7 @@ import java.util.UUID;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -23,10 +24,12 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.Tags;
 
 /** Searches a backup of the metadata and the disk of a node for secrets, as a thief would. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(120)
+@Tag(Tags.CLUSTER)
 final class StolenBackupTest {
     /** Compression leaves random text as it is. */
     private final String name = UUID.randomUUID().toString().replace("-", "");

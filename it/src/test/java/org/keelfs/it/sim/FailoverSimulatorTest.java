@@ -22,8 +22,11 @@ import org.slf4j.LoggerFactory;
 class FailoverSimulatorTest {
     private static final Logger LOG = LoggerFactory.getLogger(FailoverSimulatorTest.class);
 
+    /** Each kind of fault is the favourite of one seed. */
+    private static final int QUICK_SEEDS = 12;
+
     /** Each kind of fault is the favourite of ten seeds. */
-    private static final int QUICK_SEEDS = 120;
+    private static final int SEEDS = 120;
 
     /** Minutes on one core. Some faults of the product have shown in one of 1,000 seeds. */
     private static final int LONG_SEEDS = 4_000;
@@ -54,8 +57,14 @@ class FailoverSimulatorTest {
     }
 
     @Test
+    void thePromisesHoldForTheFirstSeeds() {
+        assertTrue(play(QUICK_SEEDS, FailoverOptions::of).failovers > 0);
+    }
+
+    @Test
+    @Tag(Tags.CLUSTER)
     void thePromisesHoldWithTwoLeadersAndLostEntries() {
-        playSwarm(QUICK_SEEDS);
+        playSwarm(SEEDS);
     }
 
     @Test
@@ -84,6 +93,7 @@ class FailoverSimulatorTest {
 
     @ParameterizedTest
     @EnumSource(FailoverMutant.class)
+    @Tag(Tags.CLUSTER)
     void isCaught(FailoverMutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.sim.mutant.Mutant;
@@ -29,7 +30,23 @@ class SimulatorTest {
     /** Every variant is caught well before; what shifts its chances must not make the test fail. */
     private static final long MUTANT_SEEDS_MAX = 20_000;
 
+    @ParameterizedTest
+    @CsvSource({
+        "NONE, 200",
+        "NONE_WITH_PACKS, 20",
+        "NONE_WITH_SNAPSHOTS, 20",
+        "NONE_WITH_PACKS_AND_SNAPSHOTS, 10"
+    })
+    void theFirstSeedsAreLinearizable(Mutant scenario, int seeds) {
+        for (long seed = 1; seed <= seeds; seed++) {
+            assertNull(
+                    scenario.run(seed, false).violation(),
+                    "seed " + seed + ": " + scenario.options(seed));
+        }
+    }
+
     @Test
+    @Tag(Tags.CLUSTER)
     void everySeedOfTheSwarmIsLinearizableAndEnds() {
         long answered = 0;
         for (long seed = 1; seed <= SEEDS; seed++) {
@@ -65,6 +82,7 @@ class SimulatorTest {
     }
 
     @Test
+    @Tag(Tags.CLUSTER)
     void packingChangesNoByteAndLosesNoFragment() {
         playWithPackers(PACK_SEEDS);
     }
@@ -93,6 +111,7 @@ class SimulatorTest {
     }
 
     @Test
+    @Tag(Tags.CLUSTER)
     void aSnapshotNeverChangesAndHasTheWritesOfItsTime() {
         playWithSnapshots(SNAPSHOT_SEEDS);
     }
@@ -125,6 +144,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(Mutant.class)
+    @Tag(Tags.CLUSTER)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
         SimOptions options = variant.options(1);
         int seeds =
@@ -139,6 +159,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(value = Mutant.class, mode = EnumSource.Mode.MATCH_NONE, names = "NONE.*")
+    @Tag(Tags.CLUSTER)
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

@@ -18,6 +18,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.keelfs.base.FsException;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
@@ -42,6 +43,7 @@ import org.keelfs.wire.proto.MetadataProto;
 import org.keelfs.wire.proto.RebuildProto.RebuildRequest;
 
 /** A node gets the rows of a fragment from the other nodes. */
+@DisabledIfSystemProperty(named = "keelfs.without.libisal2", matches = "true")
 class FragmentSourcesTest {
     private static final ErasureCode CODE = new ErasureCode(4, 2);
     private static final int ROWS = 150;

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -100,6 +101,7 @@ final class FuseStructsTest {
     }
 
     @Test
+    @DisabledIfSystemProperty(named = "keelfs.without.gcc", matches = "true")
     void offsetsAndSizes(@TempDir Path dir) throws Exception {
         for (String line : STRUCTS.lines().toList()) {
             String[] words = line.split(" ");
@@ -118,6 +120,7 @@ final class FuseStructsTest {
     }
 
     @Test
+    @DisabledIfSystemProperty(named = "keelfs.without.gcc", matches = "true")
     void opcodesAndFlags(@TempDir Path dir) throws Exception {
         constants(Opcode.class, List.of("COPY_FILE_RANGE_64", "STATX"));
         constants(
