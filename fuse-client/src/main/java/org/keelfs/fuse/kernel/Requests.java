@@ -50,6 +50,7 @@ final class Requests {
         private final @Nullable Name name;
         private final long sinceNs;
         private boolean done;
+        private volatile boolean answered;
 
         private Ticket(Exchange x, Thread thread) {
             this.unique = x.unique();
@@ -118,6 +119,17 @@ final class Requests {
             onSignal(ticket);
         }
         return ticket;
+    }
+
+    /**
+     * Call this before the reply. The reply wakes the program, which may ask for the waits before
+     * this thread runs again.
+     */
+    void onAnswer(Exchange x) {
+        Ticket ticket = waiting.get(x.unique());
+        if (ticket != null) {
+            ticket.answered = true;
+        }
     }
 
     /** After this the thread gets no interrupt for the request. */
@@ -210,9 +222,12 @@ final class Requests {
         return waiting.size();
     }
 
-    /** The requests in progress. */
+    /** The requests that have no answer yet. */
     List<WaitingCall> underWay() {
         long nowNs = System.nanoTime();
-        return waiting.values().stream().map(ticket -> ticket.operation(nowNs)).toList();
+        return waiting.values().stream()
+                .filter(ticket -> !ticket.answered)
+                .map(ticket -> ticket.operation(nowNs))
+                .toList();
     }
 }

@@ -92,7 +92,7 @@ final class Serving {
     /** Returns false when the request has to wait but may not. */
     private boolean serve(Exchange x, boolean mayBlock) {
         try {
-            int bytes = dispatch.serve(x, mayBlock);
+            int bytes = mayBlock ? dispatchWaiting(x) : dispatch.serve(x, false);
             if (bytes != Dispatch.NO_REPLY && !x.replyOk(bytes)) {
                 dispatch.undo(x);
             }
@@ -105,6 +105,14 @@ final class Serving {
             count(x, 0);
         }
         return true;
+    }
+
+    private int dispatchWaiting(Exchange x) {
+        try {
+            return dispatch.serve(x, true);
+        } finally {
+            requests.onAnswer(x);
+        }
     }
 
     /**

@@ -65,6 +65,14 @@ final class ExplainedWaitsTest {
         }
     }
 
+    /** The kernel sends RELEASE in the background, after close(2) has returned. */
+    private void assertNoProgramWaits() {
+        assertEquals(
+                List.of(),
+                waits().stream().filter(wait -> !wait.operation().equals("release")).toList());
+        Cluster.await(SOON, "the last release", () -> waits().isEmpty());
+    }
+
     private void awaitReason(String operation, String path, String reason) {
         var last = new AtomicReference<List<Wait>>(List.of());
         try {
@@ -104,7 +112,27 @@ final class ExplainedWaitsTest {
             cluster.resume("node2");
         }
         writer.join(SHELL).orThrow();
-        assertEquals(List.of(), waits());
+        assertNoProgramWaits();
+    }
+
+    /** Another thread asks, because the answer leaves out the calls of the asking thread. */
+    @Test
+    void aCallThatHasReturnedIsNoWait() {
+        String script =
+                """
+                python3 - <<'END'
+                import concurrent.futures, os
+                other = concurrent.futures.ThreadPoolExecutor(1)
+                file = os.open("returned", os.O_CREAT | os.O_WRONLY)
+                for _ in range(200):
+                    os.write(file, b"x")
+                    os.fsync(file)
+                    waits = other.submit(os.getxattr, ".", "system.keelfs.waits").result()
+                    if b"fsync" in waits:
+                        print(waits)
+                END
+                """;
+        assertEquals("", cluster.shell(script, SHELL).orThrow());
     }
 
     /** The kernel tells the mount of no signal here. The read itself would fail after a minute. */
@@ -142,25 +170,26 @@ final class ExplainedWaitsTest {
         assertEquals("there", reader.join(SHELL).orThrow());
     }
 
+    /**
+     * The holder reports its lock. A probe could meet the lock of a program that has just ended.
+     */
+    private Background holdLock(Path file, String name) {
+        Path held = directory.resolve(name);
+        String script = "exec flock '%s' sh -c 'touch \"$0\"; exec sleep 60' '%s'";
+        Background holder = cluster.inBackground(script.formatted(file, held), SHELL);
+        Cluster.await(SOON, "the lock " + name, () -> Files.exists(held));
+        return holder;
+    }
+
     @Test
     void aLockOfAnotherProgram() throws Exception {
         Path file = Files.createFile(cluster.mount(1).resolve("locked"));
-        Background here = cluster.inBackground("exec flock locked sleep 60", SHELL);
-        Cluster.await(
-                SOON,
-                "the lock is held",
-                () -> cluster.shell("! flock -n locked true", SHELL).exitCode() == 0);
+        Background here = holdLock(file, "here");
         Background second = cluster.inBackground("flock locked true", SHELL);
         awaitReason("lock", "/locked", "(flock) on this host");
         here.close();
         second.join(SHELL).orThrow();
-        String elsewhere =
-                "exec flock " + cluster.mount(2).resolve(file.getFileName()) + " sleep 60";
-        Background other = cluster.inBackground(elsewhere, SHELL);
-        Cluster.await(
-                SOON,
-                "the lock is held elsewhere",
-                () -> cluster.shell("! flock -n locked true", SHELL).exitCode() == 0);
+        Background other = holdLock(cluster.mount(2).resolve(file.getFileName()), "elsewhere");
         Background third = cluster.inBackground("flock locked true", SHELL);
         awaitReason("lock", "/locked", ":" + cluster.mount(2));
         other.close();
@@ -226,7 +255,7 @@ final class ExplainedWaitsTest {
             Shell.Result write =
                     cluster.shell("timeout 20 dd if=/dev/zero of=full bs=1M count=300", SHELL);
             assertTrue(write.errors().contains("No space left on device"), write::toString);
-            assertEquals(List.of(), waits());
+            assertNoProgramWaits();
             cluster.shell("rm full", SHELL).orThrow();
         } finally {
             cluster.environment().remove("KEELFS_RESERVE");
