@@ -26,7 +26,7 @@ class BatchNumbersTest {
 
     @BeforeEach
     void start() throws Exception {
-        server = new TestServer(directory);
+        server = TestServer.withLongTerms(directory);
         a = server.mount("a");
     }
 

@@ -74,7 +74,7 @@ final class ChangedClientTest {
 
     @BeforeEach
     void start() throws IOException {
-        server = new TestServer(directory);
+        server = TestServer.withLongTerms(directory);
         owner = server.mount("owner");
         closed = make(owner, owner.root, "closed", DIRECTORY | 0700, 0, 0);
         hidden = make(owner, closed, "hidden", FILE | 0666, 0, 0);

@@ -49,7 +49,7 @@ class EarlyChunksTest {
 
     @BeforeEach
     void start() throws IOException {
-        server = new TestServer(directory);
+        server = TestServer.withLongTerms(directory);
         server.registerNodes(3);
         admin = server.connect("admin", Role.ADMIN);
         a = server.mount("a");

@@ -34,7 +34,11 @@ final class LeaseCallsTest {
 
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
-        server = new TestServer(directory);
+        mountAt(TestServer.withLongTerms(directory));
+    }
+
+    private void mountAt(TestServer started) throws Exception {
+        server = started;
         server.kind = kind;
         a = server.mount("a");
     }
@@ -116,7 +120,9 @@ final class LeaseCallsTest {
     }
 
     @Test
-    void aSilentHolderIsEvictedWhenItsLeaseIsWanted() throws Exception {
+    void aSilentHolderIsEvictedWhenItsLeaseIsWanted(@TempDir Path other) throws Exception {
+        server.close();
+        mountAt(new TestServer(other));
         var b = server.mount("b");
         long file = a.create(a.root, "f").getInode().getInode();
         var writing = b.acquireAsync(file, LeaseMode.WRITE);

@@ -45,7 +45,11 @@ final class LockRequestsTest {
 
     @BeforeEach
     void start() throws Exception {
-        server = new TestServer(directory);
+        mountAt(TestServer.withLongTerms(directory));
+    }
+
+    private void mountAt(TestServer started) throws Exception {
+        server = started;
         server.kind = kind;
         a = server.mount("a");
         b = server.mount("b");
@@ -97,7 +101,9 @@ final class LockRequestsTest {
 
     /** Nobody asks for a lease of it, and it would be kept for ten minutes. */
     @Test
-    void aSilentHolderIsEvictedWhenItsLockIsWanted() throws Exception {
+    void aSilentHolderIsEvictedWhenItsLockIsWanted(@TempDir Path other) throws Exception {
+        server.close();
+        mountAt(new TestServer(other));
         share();
         a.lock(FILE, true);
         assertEquals(LockStatus.LOCK_WAITING, b.lock(FILE, true));

@@ -46,6 +46,12 @@ class MetadataServerTest {
         a = server.mount("a");
     }
 
+    private void useLongTerms() throws Exception {
+        server.close();
+        server = TestServer.withLongTerms(directory.resolve("long"));
+        a = server.mount("a");
+    }
+
     @Test
     void aBatchSentAgainIsAnsweredAndNotAppliedAgain() {
         SubmitRequest batch =
@@ -62,6 +68,7 @@ class MetadataServerTest {
 
     @Test
     void theEpochOfAWriterThatLeavesIsTheReaders() throws Exception {
+        useLongTerms();
         server.registerNodes(3);
         var b = server.mount("b");
         long file = a.create(a.root, "f").getInode().getInode();
@@ -73,7 +80,6 @@ class MetadataServerTest {
         assertEquals(3, created.getReplicasCount());
         assertEquals(created.getEpoch(), a.layout(file, 0, true, created.getEpoch()).getEpoch());
 
-        var _ = a.renew(false); // A cold JVM may have used up the term of one second.
         var reading = b.acquireAsync(file, LeaseMode.READ);
         var hint =
                 NodeProto.Hint.newBuilder()
@@ -91,7 +97,6 @@ class MetadataServerTest {
         assertFalse(read.getWritable());
         assertEquals(created.getEpoch(), a.layout(file, 0, false, 0).getEpoch());
 
-        var _ = a.renew(false);
         var writing = b.acquireAsync(file, LeaseMode.WRITE);
         a.giveBack(a.recalled());
         assertEquals(LeaseMode.WRITE, writing.get(5, TimeUnit.SECONDS).getLease().getMode());
@@ -106,6 +111,7 @@ class MetadataServerTest {
 
     @Test
     void theLastChunkOfAllBoundsTheTrimByTheGreatestSize() throws Exception {
+        useLongTerms();
         server.registerNodes(3);
         var b = server.mount("b");
         long file = a.create(a.root, "f").getInode().getInode();
@@ -366,9 +372,9 @@ class MetadataServerTest {
 
     @Test
     void whatAnEvictedMountCouldStillWriteIsFencedBeforeItIsDropped() throws Exception {
-        var nodes = new TestServer.PromisingNode[3];
+        var nodes = new PromisingNode[3];
         for (int i = 0; i < 3; i++) {
-            nodes[i] = server.new PromisingNode("node" + (i + 1), i + 1);
+            nodes[i] = new PromisingNode(server, "node" + (i + 1), i + 1);
         }
         var b = server.mount("b");
         long file = a.create(a.root, "f").getInode().getInode();

@@ -40,7 +40,7 @@ final class NeighboursTest {
 
     @BeforeEach
     void start() throws Exception {
-        server = new TestServer(directory);
+        server = TestServer.withLongTerms(directory);
         server.kind = kind;
         a = server.mount("a");
         b = server.mount("b");

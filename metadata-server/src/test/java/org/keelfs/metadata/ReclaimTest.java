@@ -65,6 +65,7 @@ final class ReclaimTest {
         create.getCreateBuilder().setInode(number);
         var batch = a.batch(create);
         var _ = a.ask(RpcMethod.SUBMIT, batch, SubmitReply.parser());
+        server.changed.put("lease-margin", "60s");
         server.restart();
         a.reconnect();
         var again = batch.toBuilder().setServerIncarnation(a.incarnation).build();
@@ -77,6 +78,7 @@ final class ReclaimTest {
     /** A later volume may get this number. */
     @Test
     void aNumberThatWasNeverDrawnIsNotReclaimed() throws Exception {
+        server.changed.put("lease-margin", "60s");
         server.restart();
         a.reconnect();
         assertFalse(a.reclaim(1L << 40));

@@ -7,7 +7,6 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -38,8 +37,6 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcTransport;
 import org.keelfs.rpc.TransportKind;
-import org.keelfs.security.capability.CapabilityVerdict;
-import org.keelfs.security.capability.CapabilityVerifier;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
@@ -47,10 +44,6 @@ import org.keelfs.wire.LockCodec;
 import org.keelfs.wire.proto.MetadataProto.*;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
 import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
-import org.keelfs.wire.proto.NodeProto.Hint;
-import org.keelfs.wire.proto.NodeProto.SectorBatchReply;
-import org.keelfs.wire.proto.NodeProto.SectorBatchRequest;
-import org.keelfs.wire.proto.NodeProto.SectorResult;
 import org.keelfs.wire.proto.SnapshotProto.YieldReply;
 
 /** A metadata server in this process, and callers of it over real connections. */
@@ -69,7 +62,9 @@ final class TestServer implements AutoCloseable {
     private final CertificateAuthority authority;
     private final Path directory;
     private final AtomicReference<Throwable> fatal = new AtomicReference<>();
-    private final List<AutoCloseable> opened = new ArrayList<>();
+
+    /** Closed with the server. */
+    final List<AutoCloseable> opened = new ArrayList<>();
 
     /** Other settings for the next start. */
     final Map<String, String> changed = new HashMap<>();
@@ -81,6 +76,19 @@ final class TestServer implements AutoCloseable {
 
     /** With short terms, and nobody who is abandoned; its volume is "main". */
     TestServer(Path directory) throws IOException {
+        this(directory, Map.of());
+    }
+
+    /**
+     * For tests that return or reclaim leases. A {@link Mount} does not renew by itself, so a slow
+     * test would lose its session after a short term.
+     */
+    static TestServer withLongTerms(Path directory) throws IOException {
+        return new TestServer(directory, Map.of("lease-term", "120s"));
+    }
+
+    private TestServer(Path directory, Map<String, String> settings) throws IOException {
+        changed.putAll(settings);
         this.directory = directory;
         authority = CertificateAuthority.create(directory.resolve("pki"));
         authority.issue("metadata1", Role.METADATA, List.of());
@@ -220,61 +228,6 @@ final class TestServer implements AutoCloseable {
     void registerNodes(int count) throws IOException {
         for (int i = 1; i <= count; i++) {
             assertEquals("", registerNode("node" + i, i, 1, false).getRefused());
-        }
-    }
-
-    /** A storage node that does nothing but promise, to capabilities that are valid. */
-    final class PromisingNode {
-        final List<Long> promised = new java.util.concurrent.CopyOnWriteArrayList<>();
-        final CapabilityVerifier verifier = new CapabilityVerifier();
-
-        PromisingNode(String name, int identity) throws IOException {
-            RpcTransport transport =
-                    new RpcTransport(
-                            authority.issue(name, Role.NODE, List.of()),
-                            RpcConfig.DEFAULT.withEventLoops(1));
-            opened.add(transport);
-            var port =
-                    transport
-                            .listen(
-                                    new InetSocketAddress("127.0.0.1", 0),
-                                    RpcAuthority.STORAGE_NODE,
-                                    this::promise)
-                            .address()
-                            .getPort();
-            var reply =
-                    call(
-                            connect(name, Role.NODE),
-                            RpcMethod.REGISTER_NODE,
-                            registration(name, identity, 1, false).setPort(port).build(),
-                            RegisterNodeReply.parser());
-            assertEquals("", reply.getRefused());
-            verifier.useKeys(reply.getKeysList());
-        }
-
-        private void promise(RpcRequest request) {
-            var batch = request.decode(SectorBatchRequest.parser());
-            if (batch.getOpsCount() == 0) {
-                request.reply(SectorBatchReply.getDefaultInstance());
-                return;
-            }
-            var verdict =
-                    verifier.verify(
-                            batch.getCapabilities(0),
-                            request.peer().subject(),
-                            System.currentTimeMillis());
-            var result = SectorResult.newBuilder();
-            if (verdict instanceof CapabilityVerdict.Valid valid
-                    && valid.capability().getEpoch() == batch.getOps(0).getEpoch()) {
-                // Anti-entropy may ask about the chunk too, in its old epoch.
-                if (batch.getOps(0).hasPromise()) {
-                    promised.add(batch.getOps(0).getEpoch());
-                }
-                result.setPromised(Hint.getDefaultInstance());
-            } else {
-                result.setCapabilityRefused(2);
-            }
-            request.reply(SectorBatchReply.newBuilder().addResults(result).build());
         }
     }
 
