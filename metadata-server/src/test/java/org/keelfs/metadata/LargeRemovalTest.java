@@ -10,6 +10,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.TreeSet;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -45,8 +46,11 @@ class LargeRemovalTest {
     /** The longest time of one call on an idle host. */
     private static final long CALL_MS_MAX = 100;
 
-    /** A busy host delays both; one command for all would delay a call by the whole time. */
-    private static final int SHARE_OF_REMOVAL = 4;
+    /**
+     * Calls are answered at so many stages of the removal. One command for all chunks has one
+     * stage.
+     */
+    private static final int STAGES_MIN = 4;
 
     @TempDir Path directory;
 
@@ -63,7 +67,9 @@ class LargeRemovalTest {
             List<Long> callsUs = new ArrayList<>();
             long startNs = System.nanoTime();
             var unlink = remover.submitAsync(TestServer.unlinkCommand(remover.root, "f"));
-            while (chunks(admin) > 0) {
+            var stages = new TreeSet<Long>();
+            for (long left = CHUNKS; left > 0; left = chunks(admin)) {
+                stages.add(left);
                 String name = "g" + callsUs.size();
                 long callNs = System.nanoTime();
                 assertEquals(0, other.create(other.root, name).getErrno());
@@ -84,7 +90,7 @@ class LargeRemovalTest {
                                     callsUs.get(callsUs.size() * 99 / 100),
                                     worstMs);
             LOG.info(figures);
-            assertTrue(worstMs <= Math.max(CALL_MS_MAX, removalMs / SHARE_OF_REMOVAL), figures);
+            assertTrue(stages.size() >= STAGES_MIN, "chunks left before a call: " + stages);
             // A measurement with a chosen size is made on an idle host.
             assertTrue(
                     Integer.getInteger("keelfs.removal.chunks") == null || worstMs <= CALL_MS_MAX,
@@ -122,9 +128,12 @@ class LargeRemovalTest {
                 commands[i] = TestServer.createCommand(mount.root, "");
                 commands[i].getCreateBuilder().setUnnamed(true).setOpen(false);
             }
-            mount.submit(commands);
-            mount.submit(commands);
-            assertEquals(before + 2 * commands.length, status(admin).getInodes());
+            // The steps go on while the close waits for the disk. They must outlast that wait.
+            int batches = 8;
+            for (int i = 0; i < batches; i++) {
+                mount.submit(commands);
+            }
+            assertEquals(before + (long) batches * commands.length, status(admin).getInodes());
             mount.ask(
                     RpcMethod.CLOSE_SESSION,
                     CloseSessionRequest.newBuilder().setSession(mount.session).build(),

@@ -358,12 +358,17 @@ final class VolumeServiceTest {
                                 RawCommands.link(Caller.ROOT, file, mount.root, "link"),
                                 RawCommands.pin(orphan, true),
                                 RawCommands.unlink(Caller.ROOT, deep, "orphan")));
-        for (int i = 0; i < 900; i++) {
-            commands.add(RawCommands.create(Caller.ROOT, deep, "f" + i, RawCommands.FILE));
+        // The removal takes two seconds, and the test must restart the server during it.
+        for (int batch = 0; batch < 6; batch++) {
+            for (int i = 0; i < 900; i++) {
+                commands.add(
+                        RawCommands.create(Caller.ROOT, deep, batch + "-" + i, RawCommands.FILE));
+            }
+            mount.submit(commands.toArray(Command.Builder[]::new))
+                    .getResultsList()
+                    .forEach(result -> assertEquals(0, result.getErrno()));
+            commands.clear();
         }
-        mount.submit(commands.toArray(Command.Builder[]::new))
-                .getResultsList()
-                .forEach(result -> assertEquals(0, result.getErrno()));
     }
 
     /**
