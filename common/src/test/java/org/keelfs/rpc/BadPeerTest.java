@@ -70,8 +70,17 @@ class BadPeerTest {
     private RpcServer server;
     private RpcClient good;
 
+    /**
+     * Raw sockets answer no PING. Their silence must not end a connection in the place of the rule
+     * under test.
+     */
     @BeforeEach
     void start() throws Exception {
+        start(60_000);
+    }
+
+    private void restartWithQuickPings() throws Exception {
+        stop();
         start(200);
     }
 
@@ -222,6 +231,7 @@ class BadPeerTest {
 
     @Test
     void aSilentPeerIsCutOffAndOneThatAnswersPingsIsNot() throws Exception {
+        restartWithQuickPings();
         try (var bad = handshaken()) {
             long before = System.nanoTime();
             assertEnds(bad);
@@ -235,6 +245,7 @@ class BadPeerTest {
     /** A promised length takes no memory, and a frame that never ends ends its connection. */
     @Test
     void peersThatDripLongFramesTakeLittleMemoryAndAreCutOff() throws Exception {
+        restartWithQuickPings();
         var length = ByteBuffer.allocate(4).putInt(0, FrameCodec.FRAME_BYTES_MAX).array();
         var dripping = new ArrayList<Socket>();
         try {
@@ -401,10 +412,6 @@ class BadPeerTest {
     /** Refusals are answers too, and would fill the memory. */
     @Test
     void aPeerThatReadsNoAnswersAndAsksOnIsCutOff() throws Exception {
-        // Silence must end neither connection: the test would pass without the limit.
-        stop();
-        start(60_000);
-
         var requests = ByteBuffer.allocate(64 << 10);
         long id = 0;
         try (var bad = handshaken()) {

@@ -365,10 +365,10 @@ class RpcTransportTest {
         server.close();
         await(() -> !peer.isConnected());
         long before = System.nanoTime();
-        for (int i = 0; i < 5; i++) {
+        for (int i = 0; i < 100; i++) {
             assertStatus(RpcStatus.UNREACHABLE, peer.call(RpcMethod.STATFS, body(""), TIMEOUT_MS));
         }
-        assertTrue(System.nanoTime() - before < 1_000_000_000L, "not at once");
+        assertTrue(System.nanoTime() - before < 20_000_000_000L, "not at once");
         var transport = transport(metadata);
         opened.add(transport.listen(address, ALL, request -> request.reply(body(""))));
         await(
