@@ -73,7 +73,7 @@ final class TestCluster implements AutoCloseable {
 
     private final AtomicInteger heartbeats = new AtomicInteger();
     final List<Throwable> failures = new CopyOnWriteArrayList<>();
-    final List<DropChunk> drops = new CopyOnWriteArrayList<>();
+    final BlockingQueue<DropChunk> drops = new LinkedBlockingQueue<>();
     final List<Revocation> revocations = new CopyOnWriteArrayList<>();
 
     /** Registrations that are told that the store is in use. */
@@ -171,14 +171,15 @@ final class TestCluster implements AutoCloseable {
             case HEARTBEAT -> {
                 heartbeats.incrementAndGet();
                 dropped.addAll(request.decode(HeartbeatRequest.parser()).getDroppedList());
+                var orders = new ArrayList<DropChunk>();
+                drops.drainTo(orders);
                 request.reply(
                         HeartbeatReply.newBuilder()
                                 .setServerTimeMs(now)
                                 .setRefused(refusal)
-                                .addAllDrops(drops)
+                                .addAllDrops(orders)
                                 .addAllRevocations(revocations)
                                 .build());
-                drops.clear();
             }
             case CHUNK_REPORT -> {
                 reports.put(
