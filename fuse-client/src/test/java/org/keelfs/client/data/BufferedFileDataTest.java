@@ -363,7 +363,7 @@ class BufferedFileDataTest {
         cluster.leaseInTime = false;
         data = mounts.mount(5_000, 1_000);
         write(0, random(1, 100_000), 0);
-        data.flush(FILE);
+        awaitFlushed();
         data.forgetClean(FILE);
         cluster.nodes.get(0).mood = Mood.DOWN;
         cluster.nodes.get(2).mood = Mood.DOWN;

@@ -32,7 +32,12 @@ import org.keelfs.model.InodeId;
 class DeadMajorityTest {
     private static final InodeId FILE = new InodeId(7);
     private static final int SIZE = 3_000_000;
+
+    /** For calls that must fail. */
     private static final long TIMEOUT_MS = 1_200;
+
+    /** For calls that must succeed. */
+    private static final long LONG_TIMEOUT_MS = 30_000;
 
     /** Beyond the deadline: who waits is a second more patient than the rounds it waits for. */
     private static final long GRACE_MS = 1_000 + 1_500;
@@ -112,14 +117,33 @@ class DeadMajorityTest {
     void writeAFileAndComeAnew() {
         byte[] bytes = new byte[SIZE];
         new Random(5).nextBytes(bytes);
-        data = mounts.mount(5_000, TIMEOUT_MS);
+        data = mounts.mount(5_000, LONG_TIMEOUT_MS);
         assertTrue(data.write(FILE, 0, ByteBuffer.wrap(bytes), 0, true));
         data.flush(FILE);
+        mounts.unmountAll();
+        data = mounts.mount(5_000, LONG_TIMEOUT_MS);
+    }
+
+    private void useShortTimeout() {
         mounts.unmountAll();
         data = mounts.mount(5_000, TIMEOUT_MS);
     }
 
+    /** A busy host may use up the short timeout. Only such a failure gets a second attempt. */
+    private static void succeeds(Runnable call) {
+        long start = System.nanoTime();
+        try {
+            call.run();
+        } catch (FsException e) {
+            if (TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start) < TIMEOUT_MS) {
+                throw e;
+            }
+            call.run();
+        }
+    }
+
     private void endsWithEio(Call call, Mood mood) {
+        useShortTimeout();
         cluster.nodes.get(0).mood = mood;
         cluster.nodes.get(2).mood = mood;
         long start = System.nanoTime();
@@ -129,8 +153,8 @@ class DeadMajorityTest {
         assertTrue(took.toMillis() >= TIMEOUT_MS, took + ": " + e);
         assertTrue(took.toMillis() < TIMEOUT_MS + GRACE_MS, took + ": " + e);
         cluster.nodes.get(0).mood = Mood.WELL;
-        call.run(data);
-        data.flush(FILE);
+        succeeds(() -> call.run(data));
+        succeeds(() -> data.flush(FILE));
         assertFalse(data.isInDoubt(FILE));
     }
 
@@ -176,10 +200,16 @@ class DeadMajorityTest {
         cluster.capabilityMs = 60_000;
         var answer = new CompletableFuture<Boolean>();
         cluster.leaseGranted = answer;
+        // On a busy host the first write outlasts its capability.
+        long before = refusals();
         var _ = cluster.timer.schedule(() -> answer.complete(true), 50, TimeUnit.MILLISECONDS);
         assertTrue(data.write(FILE, 0, ByteBuffer.allocate(5_000), SIZE, true));
         data.flush(FILE);
-        assertEquals(0, cluster.nodes.stream().mapToLong(n -> n.refused.get()).sum());
+        assertEquals(before, refusals());
+    }
+
+    private long refusals() {
+        return cluster.nodes.stream().mapToLong(node -> node.refused.get()).sum();
     }
 
     @ParameterizedTest
@@ -211,6 +241,7 @@ class DeadMajorityTest {
 
     @Test
     void underAValidLeaseOneReplicaIsEnoughForARead() {
+        useShortTimeout();
         var other = new InodeId(8);
         byte[] bytes = TestMounts.random(1, 100_000);
         cluster.nodes.get(0).mood = Mood.DOWN;

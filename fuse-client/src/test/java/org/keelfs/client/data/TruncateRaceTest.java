@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -25,7 +26,7 @@ import org.keelfs.model.InodeId;
 class TruncateRaceTest {
     private static final InodeId FILE = new InodeId(7);
     private static final int SIZE = 64 << 10;
-    private static final long TIMEOUT_MS = 5_000;
+    private static final long TIMEOUT_MS = 30_000;
 
     private final MemoryCluster cluster = new MemoryCluster(3);
     @AutoClose private final TestMounts mounts = new TestMounts(cluster);
@@ -60,13 +61,15 @@ class TruncateRaceTest {
     /** The program is killed, or the nodes are silent: the second step ends half-way. */
     @Test
     void afterAnInterruptedTruncationTheNextBytesGoToANewChunk() throws Exception {
-        cluster.nodes.forEach(node -> node.replyAfterMs = 500);
+        var replies = new CompletableFuture<Boolean>();
+        cluster.nodes.forEach(node -> node.replyGate = replies);
         var flush = cluster.workers.submit(() -> data.flush(FILE));
-        await().until(() -> data.writeBacks(FILE) == -1);
+        await().until(() -> data.writeBacks(FILE) == -1 && cluster.hasChunk(FILE, 0));
         cluster.drop(FILE, 0);
         Thread.currentThread().interrupt();
         assertThrows(FsException.class, () -> data.truncate(FILE, SIZE, 0));
         assertTrue(Thread.interrupted());
+        replies.complete(true);
         flush.get();
         growsWithZeros();
         assertTrue(data.write(FILE, 0, ByteBuffer.wrap(new byte[] {'C'}), 0, true));

@@ -71,6 +71,9 @@ public final class MemoryNode implements RpcClient {
     /** Between an operation and its answer, ms. */
     public volatile long replyAfterMs;
 
+    /** Answers wait until this is done. */
+    public volatile CompletableFuture<Boolean> replyGate = CompletableFuture.completedFuture(true);
+
     private final String name;
     private final ScheduledExecutorService timer;
     private final BufferPool pool;
@@ -178,7 +181,7 @@ public final class MemoryNode implements RpcClient {
         if (replyAfterMs > 0) {
             timer.schedule(() -> end(result, answer), replyAfterMs, TimeUnit.MILLISECONDS);
         } else {
-            end(result, answer);
+            var _ = replyGate.thenRun(() -> end(result, answer));
         }
     }
 
