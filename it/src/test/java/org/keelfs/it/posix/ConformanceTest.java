@@ -210,9 +210,11 @@ class ConformanceTest extends MountTest {
                 touch f
                 flock f sh -c 'flock -n f true && echo both || echo one'
                 flock -s f sh -c 'flock -n -s f echo shared; flock -n -x f echo never || echo waits'
-                flock -n f echo free
+                # The kernel tells of a last close in the background.
+                until flock -n f echo free; do sleep 0.01; done
                 (flock f sh -c 'echo first >>order; sleep 1; echo second >>order') &
-                sleep 0.3; flock f sh -c 'echo third >>order'; wait; cat order
+                until test -s order; do sleep 0.01; done
+                flock f sh -c 'echo third >>order'; wait; cat order
                 """);
     }
 
@@ -279,39 +281,46 @@ class ConformanceTest extends MountTest {
                 """);
     }
 
-    /** Sixteen TiB with three written places, which seeks find without going through the holes. */
-    @Test
-    void hugeSparseFilesWork() {
+    /**
+     * Sixteen TiB or 4 EiB with three written places. A call that went through the holes of the
+     * larger file would never end.
+     */
+    @ParameterizedTest
+    @ValueSource(longs = {1L << 40, 1L << 58})
+    void hugeSparseFilesWork(long unit) {
         onMount(
                 """
-                perl -MTime::HiRes=time -e '
-                    my ($began, $got) = time; sub did { $_[1] or die "$_[0]: $!\\n" } my $tib = 1 << 40;
+                perl -e '
+                    my $got; sub did { $_[1] or die "$_[0]: $!\\n" } my $unit = shift;
                     did("open", sysopen(my $f, "f", 0102));
-                    for my $at (0, 8 * $tib, 16 * $tib - 5) {
+                    for my $at (0, 8 * $unit, 16 * $unit - 5) {
                         did("seek", sysseek($f, $at, 0)); did("write", syswrite($f, "bytes") == 5) }
-                    did("size", -s $f == 16 * $tib);
-                    my @ends = ([3, 0, 0], [4, 0, 4096], [3, 4096, 8 * $tib], [4, 8 * $tib, 8 * $tib + 4096],
-                        [3, 8 * $tib + 4096, 16 * $tib - 4096], [4, 16 * $tib - 9, 16 * $tib]);
+                    did("size", -s $f == 16 * $unit);
+                    my @ends = ([3, 0, 0], [4, 0, 4096], [3, 4096, 8 * $unit], [4, 8 * $unit, 8 * $unit + 4096],
+                        [3, 8 * $unit + 4096, 16 * $unit - 4096], [4, 16 * $unit - 9, 16 * $unit]);
                     for (@ends) { my ($whence, $from, $to) = @$_;
                         my $found = sysseek($f, $from, $whence); did("seek $whence $from", $found == $to) }
-                    did("seek", sysseek($f, 16 * $tib - 8, 0)); did("read", sysread($f, $got, 99) == 8 && $got eq "\\0\\0\\0bytes");
-                    did("truncate", truncate($f, 9 * $tib + 1)); did("hole", sysseek($f, 8 * $tib + 1, 4) == 8 * $tib + 4096);
+                    did("seek", sysseek($f, 16 * $unit - 8, 0)); did("read", sysread($f, $got, 99) == 8 && $got eq "\\0\\0\\0bytes");
+                    did("truncate", truncate($f, 9 * $unit + 1)); did("hole", sysseek($f, 8 * $unit + 1, 4) == 8 * $unit + 4096);
                     did("truncate", truncate($f, 7));
-                    did("unlink", unlink("f") == 1); printf "%.1f\\n", time - $began; did("time", time - $began < 5)'
-                """);
+                    did("unlink", unlink("f") == 1)' %d
+                """
+                        .formatted(unit));
     }
 
-    /** 2^63 - 4096 bytes: offsets have no more bits, and sectors are whole. */
+    /**
+     * 2^63 - 4096 bytes: offsets have no more bits, and sectors are whole. A call that went through
+     * the holes would never end.
+     */
     @Test
     void theGreatestFileWorks() {
         onMount(
                 """
                 max=9223372036854771712
-                perl -MTime::HiRes=time -MErrno -MIO::Handle -e '
+                perl -MErrno -MIO::Handle -e '
                     my ($max, $f, $got) = (shift); sub did { $_[1] or die "$_[0]: $!\\n" }
-                    sub found { my ($whence, $from, $to) = @_; my $began = time;
-                        my $at = sysseek($f, $from, $whence) // "none";
-                        $at eq $to && time - $began < 5 or die "seek $whence $from: $at for $to\\n" }
+                    sub found { my ($whence, $from, $to) = @_; my $at = sysseek($f, $from, $whence) // "none";
+                        $at eq $to or die "seek $whence $from: $at for $to\\n" }
                     did("open", sysopen($f, "f", 0102)); did("truncate", truncate($f, $max)); did("size", -s $f == $max);
                     did("nothing", (stat $f)[12] == 0); found(3, 0, "none"); found(4, 0, "0 but true"); found(4, $max - 1, $max - 1);
                     did("one beyond", !truncate($f, $max + 1) && $!{EFBIG}); did("size", -s $f == $max);
