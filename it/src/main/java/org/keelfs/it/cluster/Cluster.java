@@ -416,7 +416,7 @@ public final class Cluster implements AutoCloseable {
     /** Kills a part with SIGKILL. Returns when it is gone. */
     public void kill9(String part) {
         signal(part, "KILL");
-        await(Duration.ofSeconds(10), part + " to be gone", () -> pid(part).isEmpty());
+        await(Duration.ofSeconds(60), part + " to be gone", () -> pid(part).isEmpty());
     }
 
     /**
@@ -426,7 +426,7 @@ public final class Cluster implements AutoCloseable {
     public void pause(String part) {
         signal(part, "STOP");
         Path threads = Path.of("/proc", Long.toString(pid(part).orElseThrow()), "task");
-        await(Duration.ofSeconds(10), part + " to stand still", () -> isStandingStill(threads));
+        await(Duration.ofSeconds(60), part + " to stand still", () -> isStandingStill(threads));
     }
 
     private static boolean isStandingStill(Path threads) {

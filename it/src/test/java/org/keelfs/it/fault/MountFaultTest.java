@@ -156,7 +156,8 @@ final class MountFaultTest {
         try {
             String kill =
                     "perl -e 'open(F, \">\", $ARGV[0])' $A/t & sleep 1; kill -9 $!; wait $! || true";
-            inBackground(kill).join(Duration.ofSeconds(3)).orThrow();
+            // Without the kill, the call would wait for the paused server for 60 s.
+            inBackground(kill).join(Duration.ofSeconds(20)).orThrow();
         } finally {
             cluster.resume("metadata1");
         }

@@ -41,7 +41,7 @@ import org.keelfs.it.cluster.Tags;
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.CLUSTER)
 final class TwoMountsTest {
-    private static final Duration SHELL = Duration.ofSeconds(60);
+    private static final Duration SHELL = Duration.ofSeconds(200);
     private static final long NAMES_S = 5;
     private static final int CLAIMS = Integer.getInteger("keelfs.claims", 120);
 

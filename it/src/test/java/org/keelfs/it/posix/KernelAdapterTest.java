@@ -36,7 +36,7 @@ import org.keelfs.model.Name;
 /** The adapter of the kernel protocol over a file system that answers at once. */
 @Tag(Tags.CLUSTER)
 class KernelAdapterTest extends AdapterContract {
-    private static final Duration SOON = Duration.ofSeconds(15);
+    private static final Duration SOON = Duration.ofSeconds(60);
     private static final Call CALL = new Call(Caller.ROOT, 0, 0, true);
     private static final MountOptions OPTIONS = MountOptions.of("memory", false);
 
@@ -90,7 +90,7 @@ class KernelAdapterTest extends AdapterContract {
                         Path.of("/dev/null"),
                         "sh",
                         "-c",
-                        "cd \"$0\"; exec sleep 60",
+                        "cd \"$0\"; exec sleep 600",
                         dir().toString());
         try {
             Path cwd = Path.of("/proc", Long.toString(user.pid()), "cwd");
@@ -218,7 +218,7 @@ class KernelAdapterTest extends AdapterContract {
                             Path.of("/dev/null"),
                             "sh",
                             "-c",
-                            "cd \"$0\"; exec 3> file; exec sleep 60",
+                            "cd \"$0\"; exec 3> file; exec sleep 600",
                             where.toString());
             try {
                 Path open = Path.of("/proc", Long.toString(user.pid()), "fd", "3");

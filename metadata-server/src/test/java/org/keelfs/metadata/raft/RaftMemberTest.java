@@ -93,7 +93,8 @@ class RaftMemberTest {
         first.add(third);
         CompletableFuture<Boolean> done = log.submitSynced(new Put(2, 100, 60_000));
         int seen =
-                await().pollInterval(Duration.ofMillis(1))
+                await().atMost(PATIENCE)
+                        .pollInterval(Duration.ofMillis(1))
                         .until(() -> volumes(second), count -> count > 1);
         assertEquals(101, seen);
         done.join();
@@ -127,7 +128,8 @@ class RaftMemberTest {
         first.raft().handOver();
         RatisLog next = TestMember.awaitLeader(second).getValue();
         second.snapshot();
-        await().until(
+        await().atMost(PATIENCE)
+                .until(
                         () ->
                                 segments(second).stream()
                                         .noneMatch(file -> file.toString().contains("log_0-")));

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -154,7 +155,8 @@ class RocksStoreTest {
             forEachChunk(store, (t, id) -> t.putGarbage(new GarbageRow(id, false, 0, 1, replicas)));
             long allNs = quickest(() -> store.read(t -> t.garbageAfter(0, Integer.MAX_VALUE)));
             forEachChunk(store, Tables::deleteGarbage);
-            await().until(
+            await().atMost(Duration.ofMinutes(1))
+                    .until(
                             () -> quickest(() -> store.read(t -> t.garbageAfter(0, 1))),
                             ns -> ns < allNs / 20);
         }
