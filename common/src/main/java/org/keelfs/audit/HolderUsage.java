@@ -22,22 +22,32 @@ final class HolderUsage {
 
     private static final long COUNT_MIN = 1_000;
 
+/**
+ * The same on a holder's first day, when its usual counts are not known yet. Some copies of a large source tree stay below it. Refusals are no ordinary work, and keep {@link #COUNT_MIN}.
+ */
+private static final long FIRST_DAY_COUNT_MIN = 500_000;
+
     /** The server's reads and the mount's opens count apart: most files have both. */
     private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
 
     private final long window;
+private final long firstWindow;
     private final long[] counts = new long[KINDS.size()];
     private final long[] peaks = new long[DAYS * KINDS.size()];
     private long bytes;
+private boolean shareAlertDue;
 
     HolderUsage(AuditUsage stored, long nowMs) {
         window = nowMs / WINDOW_MS;
+// A clock that was ahead must not prolong the first day.
+firstWindow = stored.getCountsCount() == 0 ? window : Math.min(window, stored.getFirstWindow());
         long day = window / WINDOWS_PER_DAY;
         long storedDay = stored.getWindow() / WINDOWS_PER_DAY;
         if (stored.getCountsCount() != counts.length || stored.getPeaksCount() != peaks.length) {
             return;
         }
         bytes = day == storedDay ? stored.getBytes() : 0;
+shareAlertDue = day == storedDay && stored.getShareAlertDue();
         // The peaks of today come first.
         int shift = Math.clamp(day - storedDay, 0, DAYS) * KINDS.size();
         for (int i = shift; i < peaks.length; i++) {
@@ -57,7 +67,18 @@ final class HolderUsage {
         return bytes;
     }
 
-    /** Counts a record. Returns an alert for each count that has just become unusual. */
+    /**
+ * Whether to send the alert about the share now. The alert waits while the log has plenty of room, because no entry is about to be dropped then.
+ *
+ * @param usedUp whether this record has used up the share, or its first half
+ */
+boolean takeShareAlert(boolean usedUp, boolean logFills) {
+boolean due = shareAlertDue || usedUp;
+shareAlertDue = due && !logFills;
+return due && logFills;
+}
+
+/** Counts a record. Returns an alert for each count that has just become unusual. */
     List<AuditAlert> add(AuditStamp stamp, List<AuditEvent> events, long recordBytes) {
         bytes += recordBytes;
         long[] before = counts.clone();
@@ -72,21 +93,22 @@ final class HolderUsage {
             }
         }
         List<AuditAlert> alerts = new ArrayList<>();
+long knownDays = (window - firstWindow) / WINDOWS_PER_DAY;
         for (int kind = 0; kind < counts.length; kind++) {
             long usual = 0;
             for (int i = kind; i < peaks.length; i += KINDS.size()) {
                 usual = Math.max(usual, peaks[i]);
             }
-            long limit = Math.max(COUNT_MIN + 1, FACTOR * usual);
+            boolean learns = knownDays == 0 && kind != KINDS.indexOf("refusals");
+long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * usual);
             if (before[kind] < limit && counts[kind] >= limit) {
                 String text =
-                        "%s has %d %s within ten minutes, and had at most %d in the last week: keelfs audit show --user '%s' --since 10m"
+                        "%s has %d %s within ten minutes, and had at most %d %s: keelfs audit show --user '%s' --since 10m"
                                 .formatted(
                                         stamp.who(),
                                         counts[kind],
                                         KINDS.get(kind),
-                                        usual,
-                                        stamp.who());
+                                        usual, knownDays < DAYS - 1 ? "before" : "in the last week", stamp.who());
                 alerts.add(
                         AuditChains.alert(
                                 KINDS.get(kind) + ":" + stamp.who(), text, stamp.timeMs()));
@@ -109,7 +131,7 @@ final class HolderUsage {
     }
 
     AuditUsage stored() {
-        var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes);
+        var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes).setFirstWindow(firstWindow).setShareAlertDue(shareAlertDue);
         for (long count : counts) {
             out.addCounts(count);
         }

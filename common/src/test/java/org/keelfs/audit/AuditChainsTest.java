@@ -1,5 +1,8 @@
 package org.keelfs.audit;
 
+import java.io.IOException;
+import org.keelfs.wire.proto.AuditProto.AuditUsage;
+import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -203,6 +206,8 @@ class AuditChainsTest {
 
     @Test
     void tenTimesTheUsualCausesAnAlert() {
+fill(1);
+append("other", event("create", ""));
         for (AuditEvent.Builder kind :
                 List.of(
                         event("read", ""),
@@ -227,6 +232,8 @@ class AuditChainsTest {
 
     @Test
     void readsThatEndInPacksCauseNoAlert() {
+fill(1);
+nowMs += DAY_MS;
         for (int i = 0; i < 3; i++) {
             append("host", event("read", "").setRepeats(899));
             append("host", event("pack", "").setRepeats(899));
@@ -248,4 +255,60 @@ class AuditChainsTest {
         assertEquals(List.of("main:/a/b"), paths(search().setPath("main:/a")));
         assertEquals(List.of("main:/ab", "other:/c"), paths(search().setSinceMs(nowMs)));
     }
+
+/** Reads only the rows, as a new leader does. */
+private List<String> alerts() {
+return new AuditChains(rows).alerts(nowMs).stream().map(AuditAlert::getText).map(text -> text.substring(0, text.indexOf(':'))).toList();
+}
+
+@Test
+void theFirstJobsOfAHolderCauseNoAlert() {
+for (String holder : List.of("first", "later")) {
+for (String action : List.of("read", "open", "unlink")) {
+append(holder, event(action, ""));
+nowMs += WINDOW_MS;
+append(holder, event(action, "").setRepeats(100_000));
+assertEquals(List.of(), alerts());
+}
+nowMs += 30 * DAY_MS;
+}
+}
+
+@Test
+void refusalsAndHugeCountsCauseAlertsOnTheFirstDay() {
+append("host", event("open", "").setErrno(Errno.EACCES.number()).setRepeats(1_000));
+append("host", event("read", "").setRepeats(500_000));
+assertEquals(List.of("host has 500001 reads within ten minutes, and had at most 0 before", "host has 1001 refusals within ten minutes, and had at most 0 before"), alerts());
+}
+
+@Test
+void neitherAPauseNorANewLeaderMakesAHolderNew() {
+fill(1);
+nowMs += 30 * DAY_MS;
+chains.begin(LIMIT_BYTES, nowMs);
+append("host", event("unlink", "").setRepeats(1_000));
+assertEquals(List.of("host has 1001 removals within ten minutes, and had at most 0 in the last week"), alerts());
+}
+
+@Test
+void aHolderOfTheLastReleaseIsNotNew() throws IOException {
+fill(1);
+var row = AuditUsage.parseFrom(rows.state("usage:host")).toBuilder();
+rows.putState("usage:host", row.clearFirstWindow().build().toByteArray());
+append("host", event("read", "").setRepeats(1_000));
+assertEquals(1, alerts().size());
+}
+
+@Test
+void theAlertAboutAShareComesOnceWhenTheLogIsHalfFull() {
+chains.begin(LIMIT_BYTES, nowMs);
+while (storedBytes() < LIMIT_BYTES / 2) {
+assertEquals(List.of(), alerts());
+fill(50);
+}
+assertEquals(1, alerts().size());
+nowMs += WINDOW_MS;
+fill(5_000);
+assertEquals(List.of(), alerts());
+}
 }
