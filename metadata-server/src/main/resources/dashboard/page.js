@@ -117,7 +117,7 @@ function showNodes(cluster) {
     ? 'Resume healing?' : 'Pause healing? Chunks that lose a replica are not copied until you resume it.');
   const nodes = [...cluster.nodes].sort((a, b) => a.rack.localeCompare(b.rack) || a.id - b.id);
   fill($('nodes'), nodes.map((node) => [
-    noted(`${node.name} (${node.id})`, node.address),
+    noted(label(node, nodes), node.address),
     node.rack || '-',
     [node.state === 'silent' ? `silent for ${Math.round(node.silentSeconds)} s` : node.state, STATES[node.state] ?? ''],
     node.diskFailing ? ['failing: replace it', 'bad']
@@ -128,7 +128,7 @@ function showNodes(cluster) {
     `${bytes(node.bytesPerSecond)}/s`,
     milliseconds(node.fsyncP99Ms),
     moment(node.lastErrorMs),
-    changes(node),
+    changes(node, label(node, nodes)),
   ]));
 }
 
@@ -138,8 +138,12 @@ function scrub(node) {
   return [noted(node.lastScrubMs ? new Date(node.lastScrubMs).toLocaleDateString() : 'none yet', found.join(', ')), node.damagedSectors > 0 ? 'bad' : ''];
 }
 
-function changes(node) {
-  const name = `${node.name} (${node.id})`;
+// As NodeId.label: the number tells two stores of one name apart.
+function label(node, nodes) {
+  return nodes.some((other) => other.id !== node.id && other.name === node.name) ? `${node.name} (--id ${node.id})` : node.name;
+}
+
+function changes(node, name) {
   const button = (what, text, question) => {
     const element = make('button', { type: 'button', id: `${what}-${node.id}`, 'aria-label': `${text} ${name}` }, text);
     element.onclick = () => act(what, String(node.id), question);

@@ -21,7 +21,16 @@ public record NodeId(int value) implements Comparable<NodeId> {
         return Integer.compare(value, other.value);
     }
 
-    @Override
+    /**
+ * The node in a message.
+ *
+ * @param shared whether another store has this name. Commands then need the number
+ */
+public String label(String name, boolean shared) {
+return shared ? name + " (--id " + value + ")" : name;
+}
+
+@Override
     public String toString() {
         return "n" + value;
     }

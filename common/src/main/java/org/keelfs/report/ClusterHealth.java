@@ -1,5 +1,6 @@
 package org.keelfs.report;
 
+import org.keelfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -73,7 +74,7 @@ public record ClusterHealth(StatusReply status) {
                 ? List.of()
                 : status.getNodesList().stream()
                         .filter(NodeStatus::getCatchingUp)
-                        .map(NodeStatus::getName)
+                        .map(this::name)
                         .toList();
     }
 
@@ -211,8 +212,8 @@ public record ClusterHealth(StatusReply status) {
         all.addAll(SnapshotReport.problems(status));
         for (MountStatus mount : status.getMountsList()) {
             String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
-            addClock(all, name, mount.getClockAheadMs());
-            addCertificate(all, name, mount.getCertificateUntilMs());
+            addClock(all, name, name, mount.getClockAheadMs());
+            addCertificate(all, name, name, mount.getCertificateUntilMs());
         }
         addShared(all, status.getSharedHostChunks(), "on one host");
         addShared(all, status.getSharedRackChunks(), "in one rack");
@@ -304,8 +305,14 @@ public record ClusterHealth(StatusReply status) {
                 : "replace its disk";
     }
 
-    private void addNode(List<Concern> all, NodeStatus node) {
-        String name = "node %d (%s)".formatted(node.getNode(), node.getName());
+    /** See {@link NodeId#label}. */
+public String name(NodeStatus node) {
+boolean shared = status.getNodesList().stream().anyMatch(other -> other.getNode() != node.getNode() && other.getName().equals(node.getName()));
+return new NodeId(node.getNode()).label(node.getName(), shared);
+}
+
+private void addNode(List<Concern> all, NodeStatus node) {
+        String name = name(node);
         boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
         if (node.getState() == NodeState.SILENT
                 || node.getState() == NodeState.HEALING_AWAY
@@ -344,8 +351,10 @@ public record ClusterHealth(StatusReply status) {
                             .formatted(name, node.getSyncP99Us() / 1_000, others / 1_000);
             all.add(new Concern("slow:" + node.getNode(), text, Duration.ofMinutes(2)));
         }
-        addClock(all, name, node.getClockAheadMs());
-        addCertificate(all, name, node.getCertificateUntilMs());
+        // The keys of sent alerts are stored, so they must not change with the text.
+String key = "node %d (%s)".formatted(node.getNode(), node.getName());
+addClock(all, key, name, node.getClockAheadMs());
+        addCertificate(all, key, name, node.getCertificateUntilMs());
     }
 
     private static void addPort(List<Concern> all, String name, NodeStatus node) {
@@ -400,7 +409,7 @@ public record ClusterHealth(StatusReply status) {
         }
     }
 
-    private static void addClock(List<Concern> all, String who, long aheadMs) {
+    private static void addClock(List<Concern> all, String key, String who, long aheadMs) {
         if (Math.abs(aheadMs) > CLOCK_MS) {
             String text =
                     "the clock of %s is %.1f s %s that of the metadata server: synchronize them"
@@ -408,17 +417,17 @@ public record ClusterHealth(StatusReply status) {
                                     who,
                                     Math.abs(aheadMs) / 1e3,
                                     aheadMs > 0 ? "ahead of" : "behind");
-            all.add(new Concern("clock:" + who, text, Duration.ofMinutes(1)));
+            all.add(new Concern("clock:" + key, text, Duration.ofMinutes(1)));
         }
     }
 
-    private static void addCertificate(List<Concern> all, String who, long untilMs) {
+    private static void addCertificate(List<Concern> all, String key, String who, long untilMs) {
         Duration left = Duration.ofMillis(untilMs - System.currentTimeMillis());
         if (untilMs != 0 && left.compareTo(CERTIFICATE) < 0) {
             String text =
                     "the certificate of %s expires in %s: it was not renewed, see its log"
                             .formatted(who, Units.time(left));
-            all.add(new Concern("certificate:" + who, text, Duration.ZERO));
+            all.add(new Concern("certificate:" + key, text, Duration.ZERO));
         }
     }
 

@@ -92,7 +92,7 @@ final class ClusterHealthTest {
         var node = NodeStatus.newBuilder().setNode(4).setName("n4").setDiskErrors(12);
         status.addNodes(node.setDiskFailing(true));
         assertFalse(health().isHealthy());
-        assertTrue(health().summary().startsWith("node 4 (n4) has a bad disk"));
+        assertTrue(health().summary().startsWith("n4 has a bad disk"));
         status.setHealingPaused(true);
         assertTrue(health().summary().endsWith("(and 1 more problem)"));
     }
@@ -122,10 +122,10 @@ final class ClusterHealthTest {
                         .setSilentMs(200_000));
         assertEquals(
                 List.of(
-                        "node 4 (n4) is almost full: add a node or a disk",
-                        "node 4 (n4) has a bad disk, which returned 12 errors: replace it when the"
+                        "n4 is almost full: add a node or a disk",
+                        "n4 has a bad disk, which returned 12 errors: replace it when the"
                                 + " node is empty",
-                        "node 4 (n4) has been silent for 3 min: start it, or replace its disk",
+                        "n4 has been silent for 3 min: start it, or replace its disk",
                         "7 chunks have several replicas in one rack: they move when others have"
                                 + " room"),
                 health().attention());
@@ -136,17 +136,18 @@ final class ClusterHealthTest {
         status.addNodes(NodeStatus.newBuilder().setNode(4).setName("a").setState(NodeState.SILENT));
         status.addNodes(NodeStatus.newBuilder().setNode(5).setName("a").setAlive(true));
         assertTrue(health().attention().getFirst().endsWith("`keelfs node remove --id 4`"));
+assertTrue(health().summary().startsWith("a (--id 4) has been silent"));
     }
 
     @Test
     void findsTheNodeWhoseDiskIsSlowerThanTheOthers() {
         var node = NodeStatus.newBuilder().setName("n").setAlive(true);
         for (int i = 1; i <= 4; i++) {
-            status.addNodes(node.setNode(i).setSyncP99Us(i == 3 ? 90_000 : 8_000));
+            status.addNodes(node.setNode(i).setName("n" + i).setSyncP99Us(i == 3 ? 90_000 : 8_000));
         }
         assertEquals(
                 List.of(
-                        "node 3 (n) is slow: its p99 fsync latency is 90 ms, that of the other nodes 8"
+                        "n3 is slow: its p99 fsync latency is 90 ms, that of the other nodes 8"
                                 + " ms"),
                 health().attention());
     }
@@ -167,7 +168,7 @@ final class ClusterHealthTest {
                         "1 chunk was not found after the restore: keelfs fsck names the files",
                         "1 sector of 4 KiB has no good copy: keelfs fsck names the files and ranges",
                         "1 chunk has 2 of 3 replicas, healing has not begun",
-                        "node 1 (n) had 1 disk error: look at its disk",
+                        "n had 1 disk error: look at its disk",
                         "1 chunk has several replicas in one rack: they move when others have room"),
                 health().attention());
         status.setChunks(2);

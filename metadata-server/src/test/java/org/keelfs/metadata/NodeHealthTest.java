@@ -170,7 +170,7 @@ final class NodeHealthTest {
         assertEquals(0, newChunk().getErrno());
         int port = ports.getLast().port();
         ports.getLast().closePort();
-        await(15, hasProblem("(node3) cannot be reached at 127.0.0.1:" + port));
+        await(15, hasProblem("node3 cannot be reached at 127.0.0.1:" + port));
         await(10, hasProblem("1 chunk has 2 of 3 replicas"));
         ports.getLast().openPort(port);
         await(10, status -> status.getNodes(2).getState() == NodeState.UP);

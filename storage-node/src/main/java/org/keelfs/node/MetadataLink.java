@@ -187,7 +187,7 @@ final class MetadataLink implements AutoCloseable {
         heartbeatMs = reply.getHeartbeatMs() > 0 ? reply.getHeartbeatMs() : heartbeatMs;
         sectors.onRegistered(node);
         LOG.info(
-                "registered as node {} with {}, a heartbeat every {} ms",
+                "registered with ID {} at {}, a heartbeat every {} ms",
                 node,
                 server.address(),
                 heartbeatMs);

@@ -1,5 +1,6 @@
 package org.keelfs.cli.admin;
 
+import org.keelfs.model.NodeId;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -56,11 +57,12 @@ public class NodeCommand {
             check();
             return ChangeNodeRequest.newBuilder().setNode(node).setId(id).setDuty(duty);
         }
-    }
-
-    private static String name(NodeReply node) {
-        return "node %d (%s)".formatted(node.getNode(), node.getName());
-    }
+    
+/** The reply does not say whether the name is shared. An order by number gets the number back. */
+private String name(NodeReply reply) {
+return new NodeId(reply.getNode()).label(reply.getName(), id != 0);
+}
+}
 
     private static int say(String line) {
         System.out.println(line);
@@ -113,9 +115,9 @@ public class NodeCommand {
         public Integer call() throws Exception {
             if (stop) {
                 var reply = change(target, target.change(NodeDuty.SERVES));
-                return say(name(reply) + " gets chunks again");
+                return say(target.name(reply) + " gets chunks again");
             }
-            return say(name(empty(target, target.change(NodeDuty.DRAINED))) + " is empty");
+            return say(target.name(empty(target, target.change(NodeDuty.DRAINED))) + " is empty");
         }
     }
 
@@ -146,7 +148,7 @@ public class NodeCommand {
                         ExitCode.USAGE, "the name of the new node is missing or empty");
             }
             var request = target.change(NodeDuty.DRAINED).setReplacement(replacement);
-            return say(name(empty(target, request)) + " is empty: `node remove` forgets it");
+            return say(target.name(empty(target, request)) + " is empty: `node remove` forgets it");
         }
     }
 
@@ -168,7 +170,7 @@ public class NodeCommand {
                 String text =
                         "%s: %s left%s"
                                 .formatted(
-                                        name(reply),
+                                        target.name(reply),
                                         Plural.of(left, "chunk"),
                                         reply.getMessage().isEmpty()
                                                 ? ""
@@ -183,7 +185,7 @@ public class NodeCommand {
                 // administrator.
                 reply = server.changeNode(request.setId(reply.getNode()).setWaits(true).build());
             }
-            line.end(TerminalLine.bar(total, total) + " " + name(reply) + ": no chunk left");
+            line.end(TerminalLine.bar(total, total) + " " + target.name(reply) + ": no chunk left");
             return reply;
         }
     }
@@ -218,7 +220,7 @@ public class NodeCommand {
         public Integer call() throws Exception {
             if (stop) {
                 var reply = change(target, target.change(NodeDuty.SERVES));
-                return say(name(reply) + " serves as usual");
+                return say(target.name(reply) + " serves as usual");
             }
             var request =
                     target.change(NodeDuty.MAINTAINED)
@@ -228,7 +230,7 @@ public class NodeCommand {
             return say(
                     "%s may be away for %s; its %s there"
                             .formatted(
-                                    name(reply),
+                                    target.name(reply),
                                     Units.time(time),
                                     Plural.of(reply.getChunks(), "chunk stays", "chunks stay")));
         }
@@ -259,7 +261,7 @@ public class NodeCommand {
                 var removed = server.removeNode(request.build());
                 return say(
                         "%s is removed; %s had a replica there"
-                                .formatted(name(removed), Plural.of(removed.getChunks(), "chunk")));
+                                .formatted(target.name(removed), Plural.of(removed.getChunks(), "chunk")));
             }
         }
     }

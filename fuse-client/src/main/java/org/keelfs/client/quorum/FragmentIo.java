@@ -117,7 +117,7 @@ public final class FragmentIo {
                                                         ? frame.retain()
                                                         : PayloadBuffer.EMPTY,
                                                 "")
-                                        : NodeAnswer.none(from + " refuses the capability"));
+                                        : NodeAnswer.none(nodes.name(from) + " refuses the capability"));
                     }
 
                     @Override

@@ -77,7 +77,7 @@ public final class NodeConnections implements AutoCloseable {
                                 replica.getHost(),
                                 replica.getPort(),
                                 new NodeLink(
-                                        node,
+                                        node, replica.getName(),
                                         () ->
                                                 dialer.connect(
                                                         replica.getName(),
@@ -86,7 +86,7 @@ public final class NodeConnections implements AutoCloseable {
                                         config,
                                         relay::onDelivered)));
         if (old != null) {
-            LOG.info("{} moved to {}", node, Endpoints.of(replica.getHost(), replica.getPort()));
+            LOG.info("{} moved to {}", name(node), Endpoints.of(replica.getHost(), replica.getPort()));
             old.link.close();
         }
     }
@@ -186,7 +186,17 @@ public final class NodeConnections implements AutoCloseable {
         return describe(degraded);
     }
 
-    /** Nodes with their addresses, for messages. */
+    /** See {@link NodeId#label}. */
+String name(NodeId node) {
+Dialed dialed = links.get(node);
+if (dialed == null) {
+return node.toString();
+}
+long stores = links.values().stream().filter(each -> each.name.equals(dialed.name)).count();
+return node.label(dialed.name, stores > 1);
+}
+
+/** Nodes with their addresses, for messages. */
     String describe(Collection<NodeId> nodes) {
         var names = new ArrayList<String>();
         String failure = null;
@@ -198,11 +208,7 @@ public final class NodeConnections implements AutoCloseable {
             names.add(
                     dialed == null
                             ? node.toString()
-                            : "node %d (%s) at %s"
-                                    .formatted(
-                                            node.value(),
-                                            dialed.name,
-                                            Endpoints.of(dialed.host, dialed.port)));
+                            : name(node) + " at " + Endpoints.of(dialed.host, dialed.port));
         }
         return String.join(", ", names) + (failure == null ? "" : " [" + failure + "]");
     }

@@ -65,6 +65,7 @@ final class NodeLink {
     private static final ScopedValue<Set<NodeLink>> HELD_BACK = ScopedValue.newInstance();
 
     private final NodeId node;
+private final String name;
     private final RpcClient client;
 
     /** Connections of their own, so that no WRITE waits behind the bytes of later runs. */
@@ -142,8 +143,9 @@ final class NodeLink {
     /**
      * @param dial makes a client that connects with its first call
      */
-    NodeLink(NodeId node, Supplier<RpcClient> dial, QuorumConfig config, Deliveries deliveries) {
+    NodeLink(NodeId node, String name, Supplier<RpcClient> dial, QuorumConfig config, Deliveries deliveries) {
         this.node = node;
+this.name = name;
         this.client = dial.get();
         this.pushes = dial.get();
         this.deliveries = deliveries;
@@ -266,7 +268,7 @@ final class NodeLink {
         }
         for (Queued operation : waiting) {
             release(operation.request);
-            operation.sink.onFailure(node, operation.request, node + " does not keep up");
+            operation.sink.onFailure(node, operation.request, name + " does not keep up");
         }
     }
 
@@ -454,8 +456,7 @@ final class NodeLink {
     private void fail(Frame frame, @Nullable Throwable thrown) {
         Throwable cause = thrown == null ? null : Futures.cause(thrown);
         String why =
-                node
-                        + " at "
+                name + " at "
                         + address()
                         + ": "
                         + (cause == null ? "no answer" : cause.getMessage());

@@ -220,7 +220,7 @@ public final class WriteRelay {
             if (node.equals(push.relay) || reached.contains(node.value())) {
                 sendHash(push, node);
             } else {
-                shun(node, push.relay + " could not pass bytes on to it");
+                shun(node, nodes.name(push.relay) + " could not pass bytes on to it");
                 resend(push.run, node);
             }
         }

@@ -103,7 +103,7 @@ final class BadDiskTest {
                 "the server to hear of the bad disk",
                 () -> cluster.log("metadata1").contains("Replace the disk"));
         String status = cluster.admin("status").output();
-        assertTrue(status.contains("(" + first + ") has a bad disk"), status);
+        assertTrue(status.contains(first + " has a bad disk"), status);
         // This only waits until the node is empty.
         cluster.admin("node", "drain", first).orThrow();
         cluster.kill9(first);

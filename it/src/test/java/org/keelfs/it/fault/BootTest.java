@@ -74,7 +74,7 @@ final class BootTest {
                 await grep -q 'has no address 10.9.0.1' m.log
                 await grep -q 'has no address 10.9.0.1' n.log
                 ip address add 10.9.0.1/24 dev net
-                await grep -q 'registered as node 1' n.log
+                await grep -q 'registered with ID 1' n.log
                 """);
     }
 

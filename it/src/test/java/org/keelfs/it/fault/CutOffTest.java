@@ -348,7 +348,7 @@ final class CutOffTest {
         shell(
                         "for i in $(seq 20); do head -c 9000 /dev/urandom > $B/missed$i; done; sync $B/missed*")
                 .orThrow();
-        String named = "(node3) cannot be reached at %s:%d from ".formatted(address, NODE_PORT);
+        String named = "node3 cannot be reached at %s:%d from ".formatted(address, NODE_PORT);
         Cluster.await(
                 Duration.ofMinutes(1),
                 named,

@@ -190,7 +190,7 @@ final class FsckTest {
         Cluster.await(SHELL, "a node that has caught up", () -> timesCaughtUp(cluster) == times);
         // Under load also another node may miss a write.
         String found = fsck(cluster, CLEAN, "--repair");
-        assertFalse(found.contains("(node3)"), found);
+        assertFalse(found.contains("node3"), found);
         Cluster.await(
                 SHELL, "all replicas", () -> cluster.admin("heal", "status").exitCode() == CLEAN);
     }

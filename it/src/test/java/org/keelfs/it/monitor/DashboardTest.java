@@ -331,10 +331,10 @@ final class DashboardTest {
         StoreDamage.makeUnreadable(cluster.data(node));
         StoreDamage.scrubSoon(cluster.data(node));
         cluster.up();
-        browser.await("#attention", "(" + node + ") has a bad disk");
+        browser.await("#attention", node + " has a bad disk");
         assertFalse(browser.text("#health").contains("healthy"), browser.text("#health"));
         browser.await("#nodes", "failing: replace it");
-        browser.await("#events", "alert: node ");
+        browser.await("#events", "alert: " + node + " ");
         // The metadata server logs the bad disk as an error.
         browser.await("#events", "alert: metadata server metadata1 logged an error");
         browser.await("#servers tbody td:nth-child(6)", ":");
@@ -348,7 +348,7 @@ final class DashboardTest {
             browser.await("#fsync-latency", "p99");
             screenshotOfPage("dashboard");
         }
-        assertTrue(cluster.log("metadata1").contains("ALERT: node "));
+        assertTrue(cluster.log("metadata1").contains("ALERT: " + node + " "));
     }
 
     @Test

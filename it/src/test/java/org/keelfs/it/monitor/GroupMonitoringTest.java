@@ -99,7 +99,7 @@ final class GroupMonitoringTest {
 
     private static void awaitErrorAlert(Cluster cluster, String leader, String server) {
         var alert =
-                Pattern.compile("ALERT: .*" + server + "\\)? logged an error at .* on 127.0.0.1");
+                Pattern.compile("ALERT: .*" + server + " logged an error at .* on 127.0.0.1");
         Cluster.await(
                 SHELL,
                 "the alert about " + server,
@@ -142,7 +142,7 @@ final class GroupMonitoringTest {
             assertEquals(
                     1,
                     logs.lines()
-                            .filter(line -> line.matches(".*ALERT: .*node1\\) logged.*"))
+                            .filter(line -> line.matches(".*ALERT: .*node1 logged.*"))
                             .count(),
                     logs);
         }

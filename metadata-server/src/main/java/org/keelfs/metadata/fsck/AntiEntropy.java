@@ -1,5 +1,7 @@
 package org.keelfs.metadata.fsck;
 
+import org.keelfs.namespace.Tables;
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -73,7 +75,8 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
 
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
-            LOG.info("Comparing all replicas of {}", nodes);
+            String names = new NodeNames(parts.log().readCommitted(Tables::nodes)).of(nodes);
+LOG.info("Comparing all replicas of {}", names);
             var all =
                     new ChunksOfNodes(
                             parts.log(),
@@ -81,7 +84,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
                             epoch(parts.healer()::settledEpoch),
                             () -> epoch(parts.epochs()::last));
             check.suspicious().run(all::next, this::heal);
-            report(table -> table.onCompared(nodes, beganNs), nodes + " had missed writes");
+            report(table -> table.onCompared(nodes, beganNs), names + " had missed writes");
         }
     }
 

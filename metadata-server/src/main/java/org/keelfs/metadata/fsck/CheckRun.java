@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,7 +47,7 @@ final class CheckRun implements Runnable {
     private final boolean deep;
     private final ReplicaRepair replicaRepair;
 
-    private final Map<NodeId, String> nodeNames = new HashMap<>();
+    private NodeNames nodeNames = new NodeNames(List.of());
 
     CheckRun(Fsck.Parts parts, Report report, FsckRequest request) {
         this.parts = parts;
@@ -127,7 +128,11 @@ final class CheckRun implements Runnable {
         return tried;
     }
 
-    // ---- a restored database ----
+    private NodeNames readNodeNames() {
+return new NodeNames(parts.log().readCommitted(Tables::nodes));
+}
+
+// ---- a restored database ----
 
     private void checkRestore() throws InterruptedException {
         if (parts.log().readCommitted(Restores::isPending)) {
@@ -142,8 +147,7 @@ final class CheckRun implements Runnable {
             String next =
                     search.silent().isEmpty()
                             ? accepts
-                            : "start or remove the nodes "
-                                    + search.silent().stream().map(NodeId::value).toList();
+                            : "start or remove " + readNodeNames().of(search.silent());
             long absent =
                     CheckWaits.await(
                             CompletableFuture.supplyAsync(
@@ -178,9 +182,7 @@ final class CheckRun implements Runnable {
         report.begin(
                 "replicas",
                 parts.log().<Long>readCommitted(tables -> tables.counter(Counter.LIVE_CHUNKS)));
-        parts.log()
-                .readCommitted(Tables::nodes)
-                .forEach(node -> nodeNames.put(node.id(), node.name()));
+        nodeNames = readNodeNames();
         long beganNs = parts.clock().nanoTime();
         var check = new ReplicaCheck(parts.log(), parts.executor(), parts.query(), report);
         var found = new ListedFindings<Verdict>(replicaRepair::isPossible);

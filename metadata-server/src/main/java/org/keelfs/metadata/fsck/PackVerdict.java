@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
@@ -72,7 +73,7 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
      * @param names of the nodes
      * @param note the result of the repair, or empty
      */
-    Finding finding(Map<NodeId, String> names, String note) {
+    Finding finding(NodeNames names, String note) {
         var detail =
                 new StringJoiner(
                         ", ",
@@ -82,11 +83,10 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
             NodeId node = pack.fragments().get(i).node();
             if (states.get(i) != FragmentState.GOOD) {
                 detail.add(
-                        "fragment %d on node %d (%s) %s"
+                        "fragment %d on %s %s"
                                 .formatted(
                                         i,
-                                        node.value(),
-                                        names.getOrDefault(node, "unknown"),
+                                        names.of(node),
                                         states.get(i).text));
             }
         }

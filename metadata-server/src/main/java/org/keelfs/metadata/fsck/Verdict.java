@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -181,11 +182,10 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
      * @param names of the nodes
      * @param note the result of the repair, or empty
      */
-    Finding finding(Map<NodeId, String> names, String note) {
+    Finding finding(NodeNames names, String note) {
         var detail = new StringJoiner(", ", row.id() + ": ", note.isEmpty() ? "" : "; " + note);
         for (Replica r : bad) {
-            String name = names.getOrDefault(r.node(), "unknown");
-            detail.add("node %d (%s) %s".formatted(r.node().value(), name, r.state().text));
+            detail.add(names.of(r.node()) + " " + r.state().text);
         }
         boolean onlyVersions = kind != Kind.LOST && bad.stream().allMatch(Replica::votes);
         return new Finding(kind, row.inode(), row.id(), detail.toString(), null, onlyVersions);

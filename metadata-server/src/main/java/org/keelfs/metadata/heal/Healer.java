@@ -1,5 +1,6 @@
 package org.keelfs.metadata.heal;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -351,7 +352,7 @@ public final class Healer {
                     && !node.row().gone()
                     && !living.contains(id)
                     && nodes.hasLaterStore(id, nowNs)) {
-                LOG.info("{} ('{}') is replaced and has no chunk left", id, node.row().name());
+                LOG.info("{} is replaced and has no chunk left", NodeNames.in(nodes).of(id));
                 var row = node.row().removed();
                 nodes.update(row);
                 var _ = log.submit(new PutNodeCommand(row));

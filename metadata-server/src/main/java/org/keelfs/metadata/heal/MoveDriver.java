@@ -1,5 +1,6 @@
 package org.keelfs.metadata.heal;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -285,7 +286,7 @@ final class MoveDriver {
         ByteString subject = nodes.subject(target);
         if (client == null || subject == null) {
             return CompletableFuture.failedFuture(
-                    new FsException(Errno.EIO, target + " is not connected"));
+                    new FsException(Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
         }
         order.setChunk(row.id().value())
                 .setFamily(row.keyId())

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.heal;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -94,7 +95,7 @@ final class RebuildDriver {
         ByteString subject = nodes.subject(fresh.node());
         if (client == null || subject == null) {
             return CompletableFuture.failedFuture(
-                    new FsException(Errno.EIO, fresh.node() + " is not connected"));
+                    new FsException(Errno.EIO, NodeNames.in(nodes).of(fresh.node()) + " is not connected"));
         }
         var order =
                 RebuildRequest.newBuilder()

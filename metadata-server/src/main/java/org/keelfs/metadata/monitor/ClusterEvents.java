@@ -77,7 +77,7 @@ final class ClusterEvents {
         old.getNodesList().forEach(node -> known.put(node.getNode(), node));
         for (NodeStatus node : now.getNodesList()) {
             NodeStatus earlier = known.remove(node.getNode());
-            String name = "node %d (%s)".formatted(node.getNode(), node.getName());
+            String name = new ClusterHealth(now).name(node);
             if (earlier == null) {
                 add(name + " has joined");
             } else if (earlier.getState() != node.getState()) {
@@ -88,8 +88,7 @@ final class ClusterEvents {
                 .forEach(
                         gone ->
                                 add(
-                                        "node %d (%s) is removed"
-                                                .formatted(gone.getNode(), gone.getName())));
+                                        new ClusterHealth(old).name(gone) + " is removed"));
     }
 
     private void compareMounts(StatusReply old, StatusReply now) {

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.monitor;
 
+import org.keelfs.report.ClusterHealth;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -47,7 +48,7 @@ final class LogErrorAlerts {
         }
         for (NodeStatus node : status.getNodesList()) {
             if (isRecent(node.getLastErrorMs(), nowMs + node.getClockAheadMs())) {
-                String name = "node %d (%s)".formatted(node.getNode(), node.getName());
+                String name = new ClusterHealth(status).name(node);
                 all.add(
                         concern(
                                 "log:" + node.getNode(),

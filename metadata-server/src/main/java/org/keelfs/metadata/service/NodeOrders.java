@@ -1,5 +1,6 @@
 package org.keelfs.metadata.service;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -90,9 +91,8 @@ public final class NodeOrders {
                     }
                     long held = heldBy(row);
                     LOG.warn(
-                            "{} ('{}') is removed; {} there",
-                            row.id(),
-                            row.name(),
+                            "{} is removed; {} there",
+                            NodeNames.in(nodes).of(row.id()),
                             Plural.of(held, "chunk was", "chunks were"));
                     return record(row.removed()).thenApply(_ -> about(row, held).build());
                 });
@@ -111,7 +111,7 @@ public final class NodeOrders {
                     if (row.equals(before)) {
                         return CompletableFuture.completedFuture(reply);
                     }
-                    LOG.info("{} ('{}') {}", row.id(), row.name(), duty(row));
+                    LOG.info("{} {}", NodeNames.in(nodes).of(row.id()), duty(row));
                     return record(row).thenApply(_ -> reply);
                 });
     }

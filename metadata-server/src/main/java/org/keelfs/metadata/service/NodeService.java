@@ -1,5 +1,6 @@
 package org.keelfs.metadata.service;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -167,18 +168,16 @@ public final class NodeService {
         return log.submitSynced(new PutNodeCommand(row));
     }
 
-    private static void log(NodeRow row, boolean lost) {
+    private void log(NodeRow row, boolean lost) {
         if (lost) {
             LOG.warn(
-                    "The store of {} ('{}') is an older copy or damaged: each of its replicas"
+                    "The store of {} is an older copy or damaged: each of its replicas"
                             + " counts again when it is repaired",
-                    row.id(),
-                    row.name());
+                    NodeNames.in(nodes).of(row.id()));
         }
         LOG.info(
-                "Storage node {} ('{}') is at {}, rack {}, host {}",
-                row.id(),
-                row.name(),
+                "Storage node {} is at {}, rack {}, host {}",
+                NodeNames.in(nodes).of(row.id()),
                 Endpoints.of(row.host(), row.port()),
                 row.rack(),
                 row.hostname());
@@ -210,7 +209,7 @@ public final class NodeService {
             String reason =
                     "another process serves this store at %s"
                             .formatted(Endpoints.of(row.host(), row.port()));
-            LOG.warn("{} ('{}') is told to stop: {}", id, row.name(), reason);
+            LOG.warn("{} is told to stop: {}", NodeNames.in(nodes).of(id), reason);
             rpc.reply(reply.setRefused(reason).build());
             return;
         }
@@ -231,7 +230,7 @@ public final class NodeService {
             var _ = log.submit(new PutNodeCommand(longer));
         }
         if (request.getDamagedCount() > 0) {
-            limited.say(id, id + " has " + Plural.of(request.getDamagedCount(), "damaged chunk"));
+            limited.say(id, NodeNames.in(nodes).of(id) + " has " + Plural.of(request.getDamagedCount(), "damaged chunk"));
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
         reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()));
@@ -267,10 +266,9 @@ public final class NodeService {
 
     private void drainBadDisk(NodeRow row, long errors) {
         LOG.error(
-                "The disk of {} ('{}') has returned {}. Its chunks move to other nodes."
+                "The disk of {} has returned {}. Its chunks move to other nodes."
                         + " Replace the disk",
-                row.id(),
-                row.name(),
+                NodeNames.in(nodes).of(row.id()),
                 Plural.of(errors, "error"));
         NodeRow draining = row.drainedTo(0);
         nodes.update(draining);
@@ -285,7 +283,7 @@ public final class NodeService {
         }
         if (!node.row().name().equals(rpc.peer().commonName())) {
             throw new RpcException(
-                    RpcStatus.REFUSED, id + " is not " + rpc.peer().commonName() + "'s");
+                    RpcStatus.REFUSED, "the store of " + node.row().name() + " is not " + rpc.peer().commonName() + "'s");
         }
         return node;
     }

@@ -50,7 +50,7 @@ final class LogErrorAlertsTest {
         assertEquals(
                 List.of(
                         "metadata server b logged an error at 2026-03-01T10:00:00Z: look for ERROR in its log on beta",
-                        "node 4 (d) logged an error at 2026-03-01T10:00:00Z: look for ERROR in its log on delta"),
+                        "d logged an error at 2026-03-01T10:00:00Z: look for ERROR in its log on delta"),
                 LogErrorAlerts.of(status(AT, AT, 0), AT).stream().map(Concern::text).toList());
     }
 

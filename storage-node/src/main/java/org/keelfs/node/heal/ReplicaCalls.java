@@ -32,7 +32,13 @@ final class ReplicaCalls {
         this.peers = peers;
     }
 
-    /** Replicas on nodes with recent heartbeats. */
+    /** For messages. */
+String name(NodeId node) {
+Replica replica = replicas.get(node);
+return replica == null ? node.toString() : replica.getName();
+}
+
+/** Replicas on nodes with recent heartbeats. */
     List<NodeId> living() {
         return replicas.entrySet().stream()
                 .filter(entry -> entry.getValue().getAlive())
