@@ -30,8 +30,7 @@ import picocli.CommandLine.Option;
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
-    /** One line. */
-    private static final int ROOT_HOSTS_SHOWN = 8;
+    
 
     @Mixin AdminOptions admin = new AdminOptions();
 
@@ -115,13 +114,7 @@ public final class StatusCommand implements Callable<Integer> {
             System.out.println(PackReport.of(status).line());
         }
         SnapshotReport.lines(status).forEach(System.out::println);
-        List<String> roots = status.getRootHostsList();
-        if (!roots.isEmpty()) {
-            System.out.printf(
-                    "hosts with the role root: %s%s%n",
-                    String.join(", ", roots.stream().limit(ROOT_HOSTS_SHOWN).toList()),
-                    roots.size() > ROOT_HOSTS_SHOWN ? " and more (keelfs host list)" : "");
-        }
+        
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
                 status.getSessions(),

@@ -1,5 +1,6 @@
 package org.keelfs.it.rights;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -71,8 +72,9 @@ final class PeopleTest {
             Shell.bash(home, Map.of(), "mkdir mnt; chown -R %d .".formatted(LOCAL_UID), SHELL)
                     .orThrow();
             cluster.shell("mkdir alice; chown 70000:70000 alice; sync .", SHELL).orThrow();
-            assertTrue(
-                    cluster.admin("status").output().contains("hosts with the role root: client"));
+            assertFalse(cluster.admin("status").output().contains("role root"));
+String status = cluster.admin("status", "--json").output().replaceAll("\\s", "");
+assertTrue(status.contains("\"rootHosts\":[\"client\""), status);
             logsInAndCopies(cluster);
             acceptsASecondVolume(cluster);
             try {
