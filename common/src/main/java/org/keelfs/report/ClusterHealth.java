@@ -47,12 +47,12 @@ public record ClusterHealth(StatusReply status) {
 
     /** One line: "healthy", or the first problem. */
     public String summary() {
-        List<Concern> all = concerns();
+        List<String> all = attention();
         if (all.isEmpty()) {
             return "healthy: " + replicas();
         }
         int more = all.size() - 1;
-        return all.getFirst().text()
+        return all.getFirst()
                 + (more == 0 ? "" : " (and %s)".formatted(Plural.of(more, "more problem")));
     }
 
@@ -161,12 +161,12 @@ public record ClusterHealth(StatusReply status) {
         return ", done in about " + Units.time(Duration.ofSeconds(left));
     }
 
-    /** The problems, one line each. */
+    /** The problems, one line for each cause. */
     public List<String> attention() {
-        return concerns().stream().map(Concern::text).toList();
+        return ProblemLines.of(this);
     }
 
-    /** All problems. Those of the stored data come first. */
+    /** All causes and effects, for the alerts. Those of the stored data come first. */
     public List<Concern> concerns() {
         var all = new ArrayList<Concern>();
         addMetadata(all);
@@ -337,7 +337,7 @@ private void addNode(List<Concern> all, NodeStatus node) {
                             .formatted(name, Plural.of(node.getDiskErrors(), "disk error"));
             all.add(new Concern("errors:" + node.getNode(), text, Duration.ZERO));
         }
-        if (node.getFreeBytes() * 100 < node.getTotalBytes() * FREE_MIN) {
+        if (isAlmostFull(node)) {
             String text = name + " is almost full: add a node or a disk";
             all.add(new Concern("full:" + node.getNode(), text, Duration.ZERO));
         }
@@ -357,7 +357,11 @@ addClock(all, key, name, node.getClockAheadMs());
         addCertificate(all, key, name, node.getCertificateUntilMs());
     }
 
-    private static void addPort(List<Concern> all, String name, NodeStatus node) {
+    static boolean isAlmostFull(NodeStatus node) {
+return node.getFreeBytes() * 100 < node.getTotalBytes() * FREE_MIN;
+}
+
+private static void addPort(List<Concern> all, String name, NodeStatus node) {
         int mounts = node.getAlive() ? node.getCutOffMounts() : 0;
         if (!node.getUnreachable() && mounts == 0) {
             return;

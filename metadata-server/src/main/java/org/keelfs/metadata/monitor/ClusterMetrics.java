@@ -30,7 +30,7 @@ public record ClusterMetrics(Monitor monitor) {
         meters.gauge(Metric.CLUSTER_CHUNKS, () -> monitor.status().getChunks());
         meters.gauge(
                 Metric.CLUSTER_PROBLEMS,
-                () -> new ClusterHealth(monitor.status()).concerns().size());
+                () -> new ClusterHealth(monitor.status()).attention().size());
         meters.gauge(Metric.CLUSTER_HEALING, () -> monitor.status().getHealingChunks());
         meters.gauges(Metric.CLUSTER_UNDER_REPLICATED, this::shortChunks);
         meters.gauges(
