@@ -40,7 +40,7 @@ class AwaitedNodesTest {
             await().until(() -> !mount.awaitedNodes(FILE).isEmpty());
             await().pollInterval(Duration.ofMillis(1))
                     .during(Duration.ofSeconds(1))
-                    .until(() -> mount.awaitedNodes(FILE).matches("node 1 .*, node 2 .*"));
+                    .until(() -> mount.awaitedNodes(FILE).matches("node1 at .*, node2 at .*"));
             cluster.nodes.forEach(node -> node.mood = Mood.WELL);
             write.join();
         }

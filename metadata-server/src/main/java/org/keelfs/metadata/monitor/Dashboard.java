@@ -1,5 +1,6 @@
 package org.keelfs.metadata.monitor;
 
+import org.keelfs.report.ClusterHealth;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -274,7 +275,7 @@ public final class Dashboard {
         String node = wish.path("node").asText();
         try {
             String message = act(what, node);
-            onDone(call, what + " " + node);
+            onDone(call, what + " " + nodeName(node));
             call.answer(200, "text/plain", message + "\n");
         } catch (CompletionException | IllegalArgumentException e) {
             call.answer(409, "text/plain", e.getMessage() + "\n");
@@ -287,7 +288,13 @@ public final class Dashboard {
         monitor.lookSoon(done);
     }
 
-    private String act(String what, String node) {
+    /** The number stays if the monitor does not know the node yet. */
+private String nodeName(String number) {
+var health = new ClusterHealth(monitor.status());
+return health.status().getNodesList().stream().filter(node -> String.valueOf(node.getNode()).equals(number)).map(health::name).findFirst().orElse(number);
+}
+
+private String act(String what, String node) {
         return switch (what) {
             case "pause-healing" -> heal(HealRequest.newBuilder().setPause(true));
             case "resume-healing" -> heal(HealRequest.newBuilder().setResume(true));

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.fsck;
 
+import org.keelfs.metadata.nodes.NodeNames;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -108,7 +109,7 @@ final class VerdictTest {
     }
 
     private static boolean onlyVersions(Verdict verdict) {
-        return verdict.finding(Map.of(), "").onlyVersionsDiffer();
+        return verdict.finding(new NodeNames(List.of()), "").onlyVersionsDiffer();
     }
 
     private static List<NodeId> badNodes(Verdict verdict) {
