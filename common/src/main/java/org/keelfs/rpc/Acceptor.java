@@ -64,7 +64,7 @@ final class Acceptor {
 
                     @Override
                     public void onFailure(RpcStatus status, String reason) {
-                        if (reason.equals(ChannelFailures.CLOSED)) {
+                        if (ChannelFailures.isDeparture(reason)) {
                             // `up` and the health checks of other programs only look whether the
                             // port is open.
                             LOG.debug("{} went away before TLS", host);

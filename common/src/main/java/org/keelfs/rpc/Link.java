@@ -569,14 +569,12 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
     public void exceptionCaught(ChannelHandlerContext ctx, Throwable cause) {
         Throwable root = ChannelFailures.rootOf(cause);
         closeReason = ChannelFailures.describe(cause);
-        warn(
-                root.getClass().getName(),
-                root instanceof GarbledFrameException
-                        ? this
-                                + " sent nonsense ("
-                                + root.getMessage()
-                                + "): closing the connection"
-                        : "connection with " + this + " broke: " + closeReason);
+        String fault = root.getClass().getName();
+if (root instanceof GarbledFrameException) {
+warn(fault, this + " sent nonsense (" + root.getMessage() + "): closing the connection");
+} else if (!ChannelFailures.isDeparture(closeReason)) {
+warn(fault, "connection with " + this + " broke: " + closeReason);
+}
         var _ = ctx.close();
     }
 

@@ -30,6 +30,9 @@ import org.slf4j.event.Level;
 final class PeerSlot {
     private static final Logger LOG = LoggerFactory.getLogger(PeerSlot.class);
 
+/** The parts of a cluster start and stop together, within this time of each other. */
+private static final long ABSENT_NS = 15_000_000_000L;
+
     private final RpcTransport transport;
     private final RpcConfig config;
     private final EventLoop loop;
@@ -56,10 +59,11 @@ final class PeerSlot {
      * The last failed attempt.
      *
      * @param count of attempts that failed in a row
-     * @param retryNs when the next attempt may begin
+     * @param sinceNs when the first of them failed
+* @param retryNs when the next attempt may begin
      * @param level at which it was logged
      */
-    private record Failure(int count, long retryNs, RpcStatus status, String reason, Level level) {}
+    private record Failure(int count, long sinceNs, long retryNs, RpcStatus status, String reason, Level level) {}
 
     /**
      * @param unreachableBackoffMs longest pause before the next attempt, unless the peer refused
@@ -252,7 +256,7 @@ final class PeerSlot {
             return;
         }
         if (lastFailure != null) {
-            LOG.info("{} is reachable again", Endpoints.of(host, port));
+            LOG.info("{} is reachable again", peer());
         }
         lastFailure = null;
         attempt = null;
@@ -281,24 +285,33 @@ final class PeerSlot {
             return;
         }
         attempt = null;
-        Level level =
-                status == RpcStatus.UNREACHABLE && transport.isStarting() ? Level.INFO : Level.WARN;
+        long sinceNs = lastFailure == null ? System.nanoTime() : lastFailure.sinceNs;
+Level level = levelOf(status, System.nanoTime() - sinceNs);
         if (lastFailure == null
                 || !reason.equals(lastFailure.reason)
                 || level != lastFailure.level) {
-            LOG.atLevel(level).log("cannot connect to {}: {}", Endpoints.of(host, port), reason);
+            LOG.atLevel(level).log("cannot connect to {}: {}", peer(), reason);
         }
         int failures = lastFailure == null ? 1 : lastFailure.count + 1;
         long retryNs =
                 System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(backoffMs(failures, status));
-        lastFailure = new Failure(failures, retryNs, status, reason, level);
+        lastFailure = new Failure(failures, sinceNs, retryNs, status, reason, level);
         RpcCall call;
         while ((call = waiting.poll()) != null) {
             call.fail(status, reason);
         }
     }
 
-    /** Doubles with each failure up to the limit, with a jitter of half of it. */
+    /** A short absence is no fault. A refusal does not end by itself. */
+static Level levelOf(RpcStatus status, long failingNs) {
+return status == RpcStatus.UNREACHABLE && failingNs < ABSENT_NS ? Level.INFO : Level.WARN;
+}
+
+private String peer() {
+return expected.label() + " at " + Endpoints.of(host, port);
+}
+
+/** Doubles with each failure up to the limit, with a jitter of half of it. */
     private long backoffMs(int failures, RpcStatus status) {
         int maxMs = status == RpcStatus.UNREACHABLE ? unreachableBackoffMs : config.backoffMaxMs();
         int doublings = Math.min(failures - 1, 20);

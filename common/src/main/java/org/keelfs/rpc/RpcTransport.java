@@ -91,10 +91,7 @@ public final class RpcTransport implements AutoCloseable {
 
     private static final long CLOSE_TIMEOUT_MS = 5_000;
 
-    /** The parts of a cluster often start together. They listen within this time. */
-    private static final long STARTING_NS = 15_000_000_000L;
-
-    private final long beganNs = System.nanoTime();
+    
 
     private final RpcConfig config;
     private final RpcStatistics statistics = new RpcStatistics();
@@ -194,7 +191,7 @@ public final class RpcTransport implements AutoCloseable {
      */
     public RpcClient connect(
             String host, int port, Role expectedRole, int connections, RpcHandler incoming) {
-        return connect(host, port, new ExpectedPeer(expectedRole, null), connections, incoming);
+        return connect(host, port, ExpectedPeer.any(expectedRole), connections, incoming);
     }
 
     private RpcClient connect(
@@ -219,12 +216,18 @@ public final class RpcTransport implements AutoCloseable {
         return connect(
                 host,
                 port,
-                new ExpectedPeer(Role.NODE, name),
+                new ExpectedPeer(Role.NODE, name, name),
                 connections,
                 RpcTransport::takeNoCall);
     }
 
-    static void takeNoCall(RpcRequest request) {
+    /** The same for a member of the Raft group. Only logs use the name. */
+public RpcClient connectToMember(String name, String host, int port) {
+var expected = new ExpectedPeer(Role.METADATA, null, "metadata server " + name);
+return connect(host, port, expected, 1, RpcTransport::takeNoCall);
+}
+
+static void takeNoCall(RpcRequest request) {
         request.fail(RpcStatus.REFUSED, "this side takes no calls");
     }
 
@@ -309,12 +312,7 @@ public final class RpcTransport implements AutoCloseable {
         return serves && peer != Role.METADATA;
     }
 
-    /**
-     * Whether this process has just started. Its peers may not listen yet, and that is no fault.
-     */
-    boolean isStarting() {
-        return System.nanoTime() - beganNs < STARTING_NS;
-    }
+    
 
     /** Log for faults of peers: one line a minute for each peer and fault. */
     ThrottledLog peerLog() {

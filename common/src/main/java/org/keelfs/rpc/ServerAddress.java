@@ -41,7 +41,7 @@ final class ServerAddress {
 
     ServerAddress(
             RpcTransport transport, EventLoop loop, String host, int port, RpcHandler incoming) {
-        var expected = new ExpectedPeer(Role.METADATA, null);
+        var expected = ExpectedPeer.any(Role.METADATA);
         this.host = host;
         this.port = port;
         this.main = new PeerSlot(transport, loop, host, port, expected, incoming, BACKOFF_MS);

@@ -1,5 +1,9 @@
 package org.keelfs.rpc;
 
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import org.slf4j.event.Level;
+import java.util.List;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.netty.channel.ConnectTimeoutException;
@@ -39,4 +43,19 @@ final class ChannelFailuresTest {
     private static void assertDescribed(String expected, IOException failure) {
         assertEquals(expected, ChannelFailures.describe(failure));
     }
+
+@Test
+void aPeerThatStopsIsNoFault() {
+for (String message : List.of("Connection reset", "Broken pipe", "recvAddress(..) failed with error(-104): Connection reset by peer")) {
+assertTrue(ChannelFailures.isDeparture(ChannelFailures.describe(new IOException(message))), message);
+}
+assertFalse(ChannelFailures.isDeparture("connection timed out"));
+}
+
+@Test
+void onlyALongAbsenceOrARefusalIsAWarning() {
+assertEquals(Level.INFO, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 14_000_000_000L));
+assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 15_000_000_000L));
+assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.REFUSED, 0));
+}
 }

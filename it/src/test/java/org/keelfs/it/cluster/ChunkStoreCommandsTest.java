@@ -63,7 +63,7 @@ final class ChunkStoreCommandsTest {
         Files.write(directory.resolve("f"), bytes);
         start("n1", node(1));
         start("n2", node(2));
-        await("n1", "cannot connect");
+        await("n1", "cannot connect to the metadata server at ");
         start("coord", COORD + " --parity xor");
         await("coord", "waiting for n3");
         start("n3", node(3));

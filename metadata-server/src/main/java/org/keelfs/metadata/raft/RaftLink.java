@@ -219,7 +219,7 @@ public final class RaftLink implements RaftServerRpc {
 
     private RpcClient connect(RaftPeer peer) {
         MetadataMember member = RaftPeers.member(peer);
-        return transport.connect(member.getHost(), member.getRaftPort(), Role.METADATA, 1);
+        return transport.connectToMember(member.getName(), member.getHost(), member.getRaftPort());
     }
 
     private static RaftReply decode(RpcReply reply) {
