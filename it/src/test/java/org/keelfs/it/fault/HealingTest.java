@@ -56,7 +56,7 @@ final class HealingTest {
                 () -> {
                     Shell.Result status = status();
                     assertTrue(status.exitCode() == 0 || status.exitCode() == 8, status::toString);
-                    boolean isLost = status.output().matches("(?s).*" + node + " .* lost .*");
+                    boolean isLost = status.output().matches("(?s).*" + node + " [^\\n]* lost .*");
                     return isLost && cluster.admin("heal", "status").exitCode() == 0;
                 });
     }
