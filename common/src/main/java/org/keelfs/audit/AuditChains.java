@@ -83,8 +83,8 @@ public record AuditChains(AuditTables rows) {
         List<AuditAlert> alerts = usage.add(stamp, events, chain == MAIN ? bytes : 0);
         boolean all = usage.bytes() >= share;
         boolean usedUp = before < (all ? share : share / 2) && usage.bytes() >= share / 2;
-long logBytes = head.getChains(MAIN).getBytes() + head.getChains(OVERFLOW).getBytes();
-if (usage.takeShareAlert(usedUp, logBytes >= head.getLimitBytes() / 2)) {
+        long logBytes = head.getChains(MAIN).getBytes() + head.getChains(OVERFLOW).getBytes();
+        if (usage.takeShareAlert(usedUp, logBytes >= head.getLimitBytes() / 2)) {
             String text =
                     "%s has used up %s of its share of the audit log for today, and its further %s are dropped first: look at them, or raise audit-size"
                             .formatted(

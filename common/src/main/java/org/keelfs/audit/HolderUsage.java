@@ -22,32 +22,34 @@ final class HolderUsage {
 
     private static final long COUNT_MIN = 1_000;
 
-/**
- * The same on a holder's first day, when its usual counts are not known yet. Some copies of a large source tree stay below it. Refusals are no ordinary work, and keep {@link #COUNT_MIN}.
- */
-private static final long FIRST_DAY_COUNT_MIN = 500_000;
+    /**
+     * The same on a holder's first day, when its usual counts are not known yet. Some copies of a
+     * large source tree stay below it. Refusals are no ordinary work, and keep {@link #COUNT_MIN}.
+     */
+    private static final long FIRST_DAY_COUNT_MIN = 500_000;
 
     /** The server's reads and the mount's opens count apart: most files have both. */
     private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
 
     private final long window;
-private final long firstWindow;
+    private final long firstWindow;
     private final long[] counts = new long[KINDS.size()];
     private final long[] peaks = new long[DAYS * KINDS.size()];
     private long bytes;
-private boolean shareAlertDue;
+    private boolean shareAlertDue;
 
     HolderUsage(AuditUsage stored, long nowMs) {
         window = nowMs / WINDOW_MS;
-// A clock that was ahead must not prolong the first day.
-firstWindow = stored.getCountsCount() == 0 ? window : Math.min(window, stored.getFirstWindow());
+        // A clock that was ahead must not prolong the first day.
+        firstWindow =
+                stored.getCountsCount() == 0 ? window : Math.min(window, stored.getFirstWindow());
         long day = window / WINDOWS_PER_DAY;
         long storedDay = stored.getWindow() / WINDOWS_PER_DAY;
         if (stored.getCountsCount() != counts.length || stored.getPeaksCount() != peaks.length) {
             return;
         }
         bytes = day == storedDay ? stored.getBytes() : 0;
-shareAlertDue = day == storedDay && stored.getShareAlertDue();
+        shareAlertDue = day == storedDay && stored.getShareAlertDue();
         // The peaks of today come first.
         int shift = Math.clamp(day - storedDay, 0, DAYS) * KINDS.size();
         for (int i = shift; i < peaks.length; i++) {
@@ -68,17 +70,18 @@ shareAlertDue = day == storedDay && stored.getShareAlertDue();
     }
 
     /**
- * Whether to send the alert about the share now. The alert waits while the log has plenty of room, because no entry is about to be dropped then.
- *
- * @param usedUp whether this record has used up the share, or its first half
- */
-boolean takeShareAlert(boolean usedUp, boolean logFills) {
-boolean due = shareAlertDue || usedUp;
-shareAlertDue = due && !logFills;
-return due && logFills;
-}
+     * Whether to send the alert about the share now. The alert waits while the log has plenty of
+     * room, because no entry is about to be dropped then.
+     *
+     * @param usedUp whether this record has used up the share, or its first half
+     */
+    boolean takeShareAlert(boolean usedUp, boolean logFills) {
+        boolean due = shareAlertDue || usedUp;
+        shareAlertDue = due && !logFills;
+        return due && logFills;
+    }
 
-/** Counts a record. Returns an alert for each count that has just become unusual. */
+    /** Counts a record. Returns an alert for each count that has just become unusual. */
     List<AuditAlert> add(AuditStamp stamp, List<AuditEvent> events, long recordBytes) {
         bytes += recordBytes;
         long[] before = counts.clone();
@@ -93,14 +96,14 @@ return due && logFills;
             }
         }
         List<AuditAlert> alerts = new ArrayList<>();
-long knownDays = (window - firstWindow) / WINDOWS_PER_DAY;
+        long knownDays = (window - firstWindow) / WINDOWS_PER_DAY;
         for (int kind = 0; kind < counts.length; kind++) {
             long usual = 0;
             for (int i = kind; i < peaks.length; i += KINDS.size()) {
                 usual = Math.max(usual, peaks[i]);
             }
             boolean learns = knownDays == 0 && kind != KINDS.indexOf("refusals");
-long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * usual);
+            long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * usual);
             if (before[kind] < limit && counts[kind] >= limit) {
                 String text =
                         "%s has %d %s within ten minutes, and had at most %d %s: keelfs audit show --user '%s' --since 10m"
@@ -108,7 +111,9 @@ long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * u
                                         stamp.who(),
                                         counts[kind],
                                         KINDS.get(kind),
-                                        usual, knownDays < DAYS - 1 ? "before" : "in the last week", stamp.who());
+                                        usual,
+                                        knownDays < DAYS - 1 ? "before" : "in the last week",
+                                        stamp.who());
                 alerts.add(
                         AuditChains.alert(
                                 KINDS.get(kind) + ":" + stamp.who(), text, stamp.timeMs()));
@@ -131,7 +136,12 @@ long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * u
     }
 
     AuditUsage stored() {
-        var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes).setFirstWindow(firstWindow).setShareAlertDue(shareAlertDue);
+        var out =
+                AuditUsage.newBuilder()
+                        .setWindow(window)
+                        .setBytes(bytes)
+                        .setFirstWindow(firstWindow)
+                        .setShareAlertDue(shareAlertDue);
         for (long count : counts) {
             out.addCounts(count);
         }

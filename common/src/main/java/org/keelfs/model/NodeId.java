@@ -22,15 +22,15 @@ public record NodeId(int value) implements Comparable<NodeId> {
     }
 
     /**
- * The node in a message.
- *
- * @param shared whether another store has this name. Commands then need the number
- */
-public String label(String name, boolean shared) {
-return shared ? name + " (--id " + value + ")" : name;
-}
+     * The node in a message.
+     *
+     * @param shared whether another store has this name. Commands then need the number
+     */
+    public String label(String name, boolean shared) {
+        return shared ? name + " (--id " + value + ")" : name;
+    }
 
-@Override
+    @Override
     public String toString() {
         return "n" + value;
     }

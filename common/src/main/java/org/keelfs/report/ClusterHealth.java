@@ -1,11 +1,11 @@
 package org.keelfs.report;
 
-import org.keelfs.model.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 import org.keelfs.base.Plural;
+import org.keelfs.model.NodeId;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeState;
@@ -306,12 +306,17 @@ public record ClusterHealth(StatusReply status) {
     }
 
     /** See {@link NodeId#label}. */
-public String name(NodeStatus node) {
-boolean shared = status.getNodesList().stream().anyMatch(other -> other.getNode() != node.getNode() && other.getName().equals(node.getName()));
-return new NodeId(node.getNode()).label(node.getName(), shared);
-}
+    public String name(NodeStatus node) {
+        boolean shared =
+                status.getNodesList().stream()
+                        .anyMatch(
+                                other ->
+                                        other.getNode() != node.getNode()
+                                                && other.getName().equals(node.getName()));
+        return new NodeId(node.getNode()).label(node.getName(), shared);
+    }
 
-private void addNode(List<Concern> all, NodeStatus node) {
+    private void addNode(List<Concern> all, NodeStatus node) {
         String name = name(node);
         boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
         if (node.getState() == NodeState.SILENT
@@ -352,16 +357,16 @@ private void addNode(List<Concern> all, NodeStatus node) {
             all.add(new Concern("slow:" + node.getNode(), text, Duration.ofMinutes(2)));
         }
         // The keys of sent alerts are stored, so they must not change with the text.
-String key = "node %d (%s)".formatted(node.getNode(), node.getName());
-addClock(all, key, name, node.getClockAheadMs());
+        String key = "node %d (%s)".formatted(node.getNode(), node.getName());
+        addClock(all, key, name, node.getClockAheadMs());
         addCertificate(all, key, name, node.getCertificateUntilMs());
     }
 
     static boolean isAlmostFull(NodeStatus node) {
-return node.getFreeBytes() * 100 < node.getTotalBytes() * FREE_MIN;
-}
+        return node.getFreeBytes() * 100 < node.getTotalBytes() * FREE_MIN;
+    }
 
-private static void addPort(List<Concern> all, String name, NodeStatus node) {
+    private static void addPort(List<Concern> all, String name, NodeStatus node) {
         int mounts = node.getAlive() ? node.getCutOffMounts() : 0;
         if (!node.getUnreachable() && mounts == 0) {
             return;

@@ -20,13 +20,18 @@ final class ChannelFailures {
 
     private ChannelFailures() {}
 
-    /** Whether the peer has only gone away. TCP answers with a reset if a closed socket had unread bytes, or gets more. */
-static boolean isDeparture(String reason) {
-String text = reason.toLowerCase(Locale.ROOT);
-return text.equals(CLOSED) || text.startsWith("connection reset") || text.equals("broken pipe");
-}
+    /**
+     * Whether the peer has only gone away. TCP answers with a reset if a closed socket had unread
+     * bytes, or gets more.
+     */
+    static boolean isDeparture(String reason) {
+        String text = reason.toLowerCase(Locale.ROOT);
+        return text.equals(CLOSED)
+                || text.startsWith("connection reset")
+                || text.equals("broken pipe");
+    }
 
-static Throwable rootOf(Throwable failure) {
+    static Throwable rootOf(Throwable failure) {
         Throwable t = failure;
         while (t instanceof DecoderException && t.getCause() != null) {
             t = t.getCause();

@@ -11,15 +11,16 @@ import org.keelfs.security.tls.Role;
  * @param label the peer in logs
  */
 record ExpectedPeer(Role role, @Nullable String name, String label) {
-/** Any holder of the role. */
-static ExpectedPeer any(Role role) {
-String label = switch (role) {
-case METADATA -> "the metadata server";
-case NODE -> "the storage node";
-case CLIENT, ADMIN, PERSON -> "the client";
-};
-return new ExpectedPeer(role, null, label);
-}
+    /** Any holder of the role. */
+    static ExpectedPeer any(Role role) {
+        String label =
+                switch (role) {
+                    case METADATA -> "the metadata server";
+                    case NODE -> "the storage node";
+                    case CLIENT, ADMIN, PERSON -> "the client";
+                };
+        return new ExpectedPeer(role, null, label);
+    }
 
     /** Why this peer is not the expected one, or null. */
     @Nullable String refusal(PeerIdentity peer) {

@@ -570,11 +570,13 @@ final class Link extends ChannelInboundHandlerAdapter implements RpcPeer {
         Throwable root = ChannelFailures.rootOf(cause);
         closeReason = ChannelFailures.describe(cause);
         String fault = root.getClass().getName();
-if (root instanceof GarbledFrameException) {
-warn(fault, this + " sent nonsense (" + root.getMessage() + "): closing the connection");
-} else if (!ChannelFailures.isDeparture(closeReason)) {
-warn(fault, "connection with " + this + " broke: " + closeReason);
-}
+        if (root instanceof GarbledFrameException) {
+            warn(
+                    fault,
+                    this + " sent nonsense (" + root.getMessage() + "): closing the connection");
+        } else if (!ChannelFailures.isDeparture(closeReason)) {
+            warn(fault, "connection with " + this + " broke: " + closeReason);
+        }
         var _ = ctx.close();
     }
 

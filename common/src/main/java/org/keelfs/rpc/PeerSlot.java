@@ -30,8 +30,8 @@ import org.slf4j.event.Level;
 final class PeerSlot {
     private static final Logger LOG = LoggerFactory.getLogger(PeerSlot.class);
 
-/** The parts of a cluster start and stop together, within this time of each other. */
-private static final long ABSENT_NS = 15_000_000_000L;
+    /** The parts of a cluster start and stop together, within this time of each other. */
+    private static final long ABSENT_NS = 15_000_000_000L;
 
     private final RpcTransport transport;
     private final RpcConfig config;
@@ -60,10 +60,11 @@ private static final long ABSENT_NS = 15_000_000_000L;
      *
      * @param count of attempts that failed in a row
      * @param sinceNs when the first of them failed
-* @param retryNs when the next attempt may begin
+     * @param retryNs when the next attempt may begin
      * @param level at which it was logged
      */
-    private record Failure(int count, long sinceNs, long retryNs, RpcStatus status, String reason, Level level) {}
+    private record Failure(
+            int count, long sinceNs, long retryNs, RpcStatus status, String reason, Level level) {}
 
     /**
      * @param unreachableBackoffMs longest pause before the next attempt, unless the peer refused
@@ -286,7 +287,7 @@ private static final long ABSENT_NS = 15_000_000_000L;
         }
         attempt = null;
         long sinceNs = lastFailure == null ? System.nanoTime() : lastFailure.sinceNs;
-Level level = levelOf(status, System.nanoTime() - sinceNs);
+        Level level = levelOf(status, System.nanoTime() - sinceNs);
         if (lastFailure == null
                 || !reason.equals(lastFailure.reason)
                 || level != lastFailure.level) {
@@ -303,15 +304,15 @@ Level level = levelOf(status, System.nanoTime() - sinceNs);
     }
 
     /** A short absence is no fault. A refusal does not end by itself. */
-static Level levelOf(RpcStatus status, long failingNs) {
-return status == RpcStatus.UNREACHABLE && failingNs < ABSENT_NS ? Level.INFO : Level.WARN;
-}
+    static Level levelOf(RpcStatus status, long failingNs) {
+        return status == RpcStatus.UNREACHABLE && failingNs < ABSENT_NS ? Level.INFO : Level.WARN;
+    }
 
-private String peer() {
-return expected.label() + " at " + Endpoints.of(host, port);
-}
+    private String peer() {
+        return expected.label() + " at " + Endpoints.of(host, port);
+    }
 
-/** Doubles with each failure up to the limit, with a jitter of half of it. */
+    /** Doubles with each failure up to the limit, with a jitter of half of it. */
     private long backoffMs(int failures, RpcStatus status) {
         int maxMs = status == RpcStatus.UNREACHABLE ? unreachableBackoffMs : config.backoffMaxMs();
         int doublings = Math.min(failures - 1, 20);

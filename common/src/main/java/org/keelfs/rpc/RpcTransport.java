@@ -91,8 +91,6 @@ public final class RpcTransport implements AutoCloseable {
 
     private static final long CLOSE_TIMEOUT_MS = 5_000;
 
-    
-
     private final RpcConfig config;
     private final RpcStatistics statistics = new RpcStatistics();
 
@@ -222,12 +220,12 @@ public final class RpcTransport implements AutoCloseable {
     }
 
     /** The same for a member of the Raft group. Only logs use the name. */
-public RpcClient connectToMember(String name, String host, int port) {
-var expected = new ExpectedPeer(Role.METADATA, null, "metadata server " + name);
-return connect(host, port, expected, 1, RpcTransport::takeNoCall);
-}
+    public RpcClient connectToMember(String name, String host, int port) {
+        var expected = new ExpectedPeer(Role.METADATA, null, "metadata server " + name);
+        return connect(host, port, expected, 1, RpcTransport::takeNoCall);
+    }
 
-static void takeNoCall(RpcRequest request) {
+    static void takeNoCall(RpcRequest request) {
         request.fail(RpcStatus.REFUSED, "this side takes no calls");
     }
 
@@ -311,8 +309,6 @@ static void takeNoCall(RpcRequest request) {
     boolean checks(Role peer) {
         return serves && peer != Role.METADATA;
     }
-
-    
 
     /** Log for faults of peers: one line a minute for each peer and fault. */
     ThrottledLog peerLog() {

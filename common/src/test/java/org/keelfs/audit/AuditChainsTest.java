@@ -1,13 +1,11 @@
 package org.keelfs.audit;
 
-import java.io.IOException;
-import org.keelfs.wire.proto.AuditProto.AuditUsage;
-import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -15,10 +13,12 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.base.Errno;
 import org.keelfs.namespace.AuditTables;
 import org.keelfs.tables.StoredTables;
+import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
+import org.keelfs.wire.proto.AuditProto.AuditUsage;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 
@@ -206,8 +206,8 @@ class AuditChainsTest {
 
     @Test
     void tenTimesTheUsualCausesAnAlert() {
-fill(1);
-append("other", event("create", ""));
+        fill(1);
+        append("other", event("create", ""));
         for (AuditEvent.Builder kind :
                 List.of(
                         event("read", ""),
@@ -232,8 +232,8 @@ append("other", event("create", ""));
 
     @Test
     void readsThatEndInPacksCauseNoAlert() {
-fill(1);
-nowMs += DAY_MS;
+        fill(1);
+        nowMs += DAY_MS;
         for (int i = 0; i < 3; i++) {
             append("host", event("read", "").setRepeats(899));
             append("host", event("pack", "").setRepeats(899));
@@ -256,59 +256,70 @@ nowMs += DAY_MS;
         assertEquals(List.of("main:/ab", "other:/c"), paths(search().setSinceMs(nowMs)));
     }
 
-/** Reads only the rows, as a new leader does. */
-private List<String> alerts() {
-return new AuditChains(rows).alerts(nowMs).stream().map(AuditAlert::getText).map(text -> text.substring(0, text.indexOf(':'))).toList();
-}
+    /** Reads only the rows, as a new leader does. */
+    private List<String> alerts() {
+        return new AuditChains(rows)
+                .alerts(nowMs).stream()
+                        .map(AuditAlert::getText)
+                        .map(text -> text.substring(0, text.indexOf(':')))
+                        .toList();
+    }
 
-@Test
-void theFirstJobsOfAHolderCauseNoAlert() {
-for (String holder : List.of("first", "later")) {
-for (String action : List.of("read", "open", "unlink")) {
-append(holder, event(action, ""));
-nowMs += WINDOW_MS;
-append(holder, event(action, "").setRepeats(100_000));
-assertEquals(List.of(), alerts());
-}
-nowMs += 30 * DAY_MS;
-}
-}
+    @Test
+    void theFirstJobsOfAHolderCauseNoAlert() {
+        for (String holder : List.of("first", "later")) {
+            for (String action : List.of("read", "open", "unlink")) {
+                append(holder, event(action, ""));
+                nowMs += WINDOW_MS;
+                append(holder, event(action, "").setRepeats(100_000));
+                assertEquals(List.of(), alerts());
+            }
+            nowMs += 30 * DAY_MS;
+        }
+    }
 
-@Test
-void refusalsAndHugeCountsCauseAlertsOnTheFirstDay() {
-append("host", event("open", "").setErrno(Errno.EACCES.number()).setRepeats(1_000));
-append("host", event("read", "").setRepeats(500_000));
-assertEquals(List.of("host has 500001 reads within ten minutes, and had at most 0 before", "host has 1001 refusals within ten minutes, and had at most 0 before"), alerts());
-}
+    @Test
+    void refusalsAndHugeCountsCauseAlertsOnTheFirstDay() {
+        append("host", event("open", "").setErrno(Errno.EACCES.number()).setRepeats(1_000));
+        append("host", event("read", "").setRepeats(500_000));
+        assertEquals(
+                List.of(
+                        "host has 500001 reads within ten minutes, and had at most 0 before",
+                        "host has 1001 refusals within ten minutes, and had at most 0 before"),
+                alerts());
+    }
 
-@Test
-void neitherAPauseNorANewLeaderMakesAHolderNew() {
-fill(1);
-nowMs += 30 * DAY_MS;
-chains.begin(LIMIT_BYTES, nowMs);
-append("host", event("unlink", "").setRepeats(1_000));
-assertEquals(List.of("host has 1001 removals within ten minutes, and had at most 0 in the last week"), alerts());
-}
+    @Test
+    void neitherAPauseNorANewLeaderMakesAHolderNew() {
+        fill(1);
+        nowMs += 30 * DAY_MS;
+        chains.begin(LIMIT_BYTES, nowMs);
+        append("host", event("unlink", "").setRepeats(1_000));
+        assertEquals(
+                List.of(
+                        "host has 1001 removals within ten minutes, and had at most 0 in the last week"),
+                alerts());
+    }
 
-@Test
-void aHolderOfTheLastReleaseIsNotNew() throws IOException {
-fill(1);
-var row = AuditUsage.parseFrom(rows.state("usage:host")).toBuilder();
-rows.putState("usage:host", row.clearFirstWindow().build().toByteArray());
-append("host", event("read", "").setRepeats(1_000));
-assertEquals(1, alerts().size());
-}
+    @Test
+    void aHolderOfTheLastReleaseIsNotNew() throws IOException {
+        fill(1);
+        var row = AuditUsage.parseFrom(rows.state("usage:host")).toBuilder();
+        rows.putState("usage:host", row.clearFirstWindow().build().toByteArray());
+        append("host", event("read", "").setRepeats(1_000));
+        assertEquals(1, alerts().size());
+    }
 
-@Test
-void theAlertAboutAShareComesOnceWhenTheLogIsHalfFull() {
-chains.begin(LIMIT_BYTES, nowMs);
-while (storedBytes() < LIMIT_BYTES / 2) {
-assertEquals(List.of(), alerts());
-fill(50);
-}
-assertEquals(1, alerts().size());
-nowMs += WINDOW_MS;
-fill(5_000);
-assertEquals(List.of(), alerts());
-}
+    @Test
+    void theAlertAboutAShareComesOnceWhenTheLogIsHalfFull() {
+        chains.begin(LIMIT_BYTES, nowMs);
+        while (storedBytes() < LIMIT_BYTES / 2) {
+            assertEquals(List.of(), alerts());
+            fill(50);
+        }
+        assertEquals(1, alerts().size());
+        nowMs += WINDOW_MS;
+        fill(5_000);
+        assertEquals(List.of(), alerts());
+    }
 }

@@ -136,7 +136,7 @@ final class ClusterHealthTest {
         status.addNodes(NodeStatus.newBuilder().setNode(4).setName("a").setState(NodeState.SILENT));
         status.addNodes(NodeStatus.newBuilder().setNode(5).setName("a").setAlive(true));
         assertTrue(health().attention().getFirst().endsWith("`keelfs node remove --id 4`"));
-assertTrue(health().summary().startsWith("a (--id 4) has been silent"));
+        assertTrue(health().summary().startsWith("a (--id 4) has been silent"));
     }
 
     @Test
@@ -207,46 +207,52 @@ assertTrue(health().summary().startsWith("a (--id 4) has been silent"));
                 health().attention());
     }
 
-private NodeStatus.Builder node(int id) {
-return status.addNodesBuilder().setNode(id).setName("node" + id);
-}
+    private NodeStatus.Builder node(int id) {
+        return status.addNodesBuilder().setNode(id).setName("node" + id);
+    }
 
-@Test
-void aDeadNodeIsOneProblemAndHidesNoOther() {
-node(1).setState(NodeState.SILENT).setSilentMs(4_000);
-miss(2, 3, 1);
-status.setChunks(1);
-String dead = "node1 has been silent for 4 s: start it, or replace its disk. Meanwhile 1 chunk has 2 of 3 replicas, healing has not begun";
-assertEquals(dead, health().summary());
-assertEquals(List.of("replicas", "silent:1"), keys());
-assertFalse(health().isHealthy());
+    @Test
+    void aDeadNodeIsOneProblemAndHidesNoOther() {
+        node(1).setState(NodeState.SILENT).setSilentMs(4_000);
+        miss(2, 3, 1);
+        status.setChunks(1);
+        String dead =
+                "node1 has been silent for 4 s: start it, or replace its disk. Meanwhile 1 chunk has 2 of 3 replicas, healing has not begun";
+        assertEquals(dead, health().summary());
+        assertEquals(List.of("replicas", "silent:1"), keys());
+        assertFalse(health().isHealthy());
 
-node(2).setDiskErrors(1);
-node(3).setState(NodeState.SILENT);
-assertEquals(dead + " (and 2 more problems)", health().summary());
-status.setLostSectors(1);
-assertTrue(health().summary().startsWith("1 sector of 4 KiB has no good copy"));
-}
+        node(2).setDiskErrors(1);
+        node(3).setState(NodeState.SILENT);
+        assertEquals(dead + " (and 2 more problems)", health().summary());
+        status.setLostSectors(1);
+        assertTrue(health().summary().startsWith("1 sector of 4 KiB has no good copy"));
+    }
 
-@Test
-void aFullClusterIsOneProblemAndHidesNoOther() {
-for (int id = 1; id <= 3; id++) {
-node(id).setTotalBytes(100).setFreeBytes(1);
-}
-status.setUsedBytes(297).setUnwritable("no new file can be written");
-String full = "the cluster is full (short of space: node1, node2, node3): add nodes or delete files. Meanwhile no new file can be written";
-assertEquals(full, health().summary());
-assertFalse(health().isHealthy());
+    @Test
+    void aFullClusterIsOneProblemAndHidesNoOther() {
+        for (int id = 1; id <= 3; id++) {
+            node(id).setTotalBytes(100).setFreeBytes(1);
+        }
+        status.setUsedBytes(297).setUnwritable("no new file can be written");
+        String full =
+                "the cluster is full (short of space: node1, node2, node3): add nodes or delete files. Meanwhile no new file can be written";
+        assertEquals(full, health().summary());
+        assertFalse(health().isHealthy());
 
-node(4).setState(NodeState.SILENT);
-status.setMetadataTotalBytes(100);
-assertEquals(3, health().attention().size());
-assertEquals(full, health().attention().get(1));
-}
+        node(4).setState(NodeState.SILENT);
+        status.setMetadataTotalBytes(100);
+        assertEquals(3, health().attention().size());
+        assertEquals(full, health().attention().get(1));
+    }
 
-@Test
-void littleSpaceDoesNotExplainTooFewNodes() {
-status.setUsedBytes(95).setFreeBytes(5).setUnwritable("too few nodes");
-assertEquals(List.of("too few nodes", "less than 10 % of all space is free, and writes will fail soon: add nodes or delete files"), health().attention());
-}
+    @Test
+    void littleSpaceDoesNotExplainTooFewNodes() {
+        status.setUsedBytes(95).setFreeBytes(5).setUnwritable("too few nodes");
+        assertEquals(
+                List.of(
+                        "too few nodes",
+                        "less than 10 % of all space is free, and writes will fail soon: add nodes or delete files"),
+                health().attention());
+    }
 }

@@ -1,16 +1,16 @@
 package org.keelfs.rpc;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
-import org.slf4j.event.Level;
-import java.util.List;
-import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.netty.channel.ConnectTimeoutException;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.NoRouteToHostException;
+import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.slf4j.event.Level;
 
 final class ChannelFailuresTest {
     /**
@@ -44,18 +44,24 @@ final class ChannelFailuresTest {
         assertEquals(expected, ChannelFailures.describe(failure));
     }
 
-@Test
-void aPeerThatStopsIsNoFault() {
-for (String message : List.of("Connection reset", "Broken pipe", "recvAddress(..) failed with error(-104): Connection reset by peer")) {
-assertTrue(ChannelFailures.isDeparture(ChannelFailures.describe(new IOException(message))), message);
-}
-assertFalse(ChannelFailures.isDeparture("connection timed out"));
-}
+    @Test
+    void aPeerThatStopsIsNoFault() {
+        for (String message :
+                List.of(
+                        "Connection reset",
+                        "Broken pipe",
+                        "recvAddress(..) failed with error(-104): Connection reset by peer")) {
+            assertTrue(
+                    ChannelFailures.isDeparture(ChannelFailures.describe(new IOException(message))),
+                    message);
+        }
+        assertFalse(ChannelFailures.isDeparture("connection timed out"));
+    }
 
-@Test
-void onlyALongAbsenceOrARefusalIsAWarning() {
-assertEquals(Level.INFO, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 14_000_000_000L));
-assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 15_000_000_000L));
-assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.REFUSED, 0));
-}
+    @Test
+    void onlyALongAbsenceOrARefusalIsAWarning() {
+        assertEquals(Level.INFO, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 14_000_000_000L));
+        assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.UNREACHABLE, 15_000_000_000L));
+        assertEquals(Level.WARN, PeerSlot.levelOf(RpcStatus.REFUSED, 0));
+    }
 }

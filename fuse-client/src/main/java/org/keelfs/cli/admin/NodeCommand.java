@@ -1,6 +1,5 @@
 package org.keelfs.cli.admin;
 
-import org.keelfs.model.NodeId;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
@@ -9,6 +8,7 @@ import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.output.JsonOutput;
 import org.keelfs.cli.output.TerminalLine;
+import org.keelfs.model.NodeId;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.proto.MetadataProto.ChangeNodeRequest;
@@ -57,12 +57,15 @@ public class NodeCommand {
             check();
             return ChangeNodeRequest.newBuilder().setNode(node).setId(id).setDuty(duty);
         }
-    
-/** The reply does not say whether the name is shared. An order by number gets the number back. */
-private String name(NodeReply reply) {
-return new NodeId(reply.getNode()).label(reply.getName(), id != 0);
-}
-}
+
+        /**
+         * The reply does not say whether the name is shared. An order by number gets the number
+         * back.
+         */
+        private String name(NodeReply reply) {
+            return new NodeId(reply.getNode()).label(reply.getName(), id != 0);
+        }
+    }
 
     private static int say(String line) {
         System.out.println(line);
@@ -261,7 +264,9 @@ return new NodeId(reply.getNode()).label(reply.getName(), id != 0);
                 var removed = server.removeNode(request.build());
                 return say(
                         "%s is removed; %s had a replica there"
-                                .formatted(target.name(removed), Plural.of(removed.getChunks(), "chunk")));
+                                .formatted(
+                                        target.name(removed),
+                                        Plural.of(removed.getChunks(), "chunk")));
             }
         }
     }

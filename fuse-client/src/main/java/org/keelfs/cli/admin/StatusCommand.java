@@ -1,6 +1,5 @@
 package org.keelfs.cli.admin;
 
-import java.util.List;
 import java.util.concurrent.Callable;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Plural;
@@ -30,7 +29,6 @@ import picocli.CommandLine.Option;
             "Ends with exit code 8 otherwise."
         })
 public final class StatusCommand implements Callable<Integer> {
-    
 
     @Mixin AdminOptions admin = new AdminOptions();
 
@@ -114,7 +112,7 @@ public final class StatusCommand implements Callable<Integer> {
             System.out.println(PackReport.of(status).line());
         }
         SnapshotReport.lines(status).forEach(System.out::println);
-        
+
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",
                 status.getSessions(),

@@ -165,7 +165,11 @@ final class ChunkRepair {
             @Nullable CatchUpOutcome outcome,
             @Nullable Throwable thrown) {
         if (thrown != null) {
-            LOG.warn("{} of {} cannot catch up: {}", chunk.id(), nodes.name(node), thrown.toString());
+            LOG.warn(
+                    "{} of {} cannot catch up: {}",
+                    chunk.id(),
+                    nodes.name(node),
+                    thrown.toString());
         } else {
             LOG.debug("{} at {} catches up: {}", chunk.id(), node, outcome);
         }

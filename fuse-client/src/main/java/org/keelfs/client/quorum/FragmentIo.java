@@ -117,7 +117,8 @@ public final class FragmentIo {
                                                         ? frame.retain()
                                                         : PayloadBuffer.EMPTY,
                                                 "")
-                                        : NodeAnswer.none(nodes.name(from) + " refuses the capability"));
+                                        : NodeAnswer.none(
+                                                nodes.name(from) + " refuses the capability"));
                     }
 
                     @Override

@@ -77,7 +77,8 @@ public final class NodeConnections implements AutoCloseable {
                                 replica.getHost(),
                                 replica.getPort(),
                                 new NodeLink(
-                                        node, replica.getName(),
+                                        node,
+                                        replica.getName(),
                                         () ->
                                                 dialer.connect(
                                                         replica.getName(),
@@ -86,7 +87,10 @@ public final class NodeConnections implements AutoCloseable {
                                         config,
                                         relay::onDelivered)));
         if (old != null) {
-            LOG.info("{} moved to {}", name(node), Endpoints.of(replica.getHost(), replica.getPort()));
+            LOG.info(
+                    "{} moved to {}",
+                    name(node),
+                    Endpoints.of(replica.getHost(), replica.getPort()));
             old.link.close();
         }
     }
@@ -187,16 +191,16 @@ public final class NodeConnections implements AutoCloseable {
     }
 
     /** See {@link NodeId#label}. */
-String name(NodeId node) {
-Dialed dialed = links.get(node);
-if (dialed == null) {
-return node.toString();
-}
-long stores = links.values().stream().filter(each -> each.name.equals(dialed.name)).count();
-return node.label(dialed.name, stores > 1);
-}
+    String name(NodeId node) {
+        Dialed dialed = links.get(node);
+        if (dialed == null) {
+            return node.toString();
+        }
+        long stores = links.values().stream().filter(each -> each.name.equals(dialed.name)).count();
+        return node.label(dialed.name, stores > 1);
+    }
 
-/** Nodes with their addresses, for messages. */
+    /** Nodes with their addresses, for messages. */
     String describe(Collection<NodeId> nodes) {
         var names = new ArrayList<String>();
         String failure = null;

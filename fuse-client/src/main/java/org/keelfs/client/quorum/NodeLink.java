@@ -65,7 +65,7 @@ final class NodeLink {
     private static final ScopedValue<Set<NodeLink>> HELD_BACK = ScopedValue.newInstance();
 
     private final NodeId node;
-private final String name;
+    private final String name;
     private final RpcClient client;
 
     /** Connections of their own, so that no WRITE waits behind the bytes of later runs. */
@@ -143,9 +143,14 @@ private final String name;
     /**
      * @param dial makes a client that connects with its first call
      */
-    NodeLink(NodeId node, String name, Supplier<RpcClient> dial, QuorumConfig config, Deliveries deliveries) {
+    NodeLink(
+            NodeId node,
+            String name,
+            Supplier<RpcClient> dial,
+            QuorumConfig config,
+            Deliveries deliveries) {
         this.node = node;
-this.name = name;
+        this.name = name;
         this.client = dial.get();
         this.pushes = dial.get();
         this.deliveries = deliveries;
@@ -456,7 +461,8 @@ this.name = name;
     private void fail(Frame frame, @Nullable Throwable thrown) {
         Throwable cause = thrown == null ? null : Futures.cause(thrown);
         String why =
-                name + " at "
+                name
+                        + " at "
                         + address()
                         + ": "
                         + (cause == null ? "no answer" : cause.getMessage());

@@ -112,7 +112,8 @@ class FrameSizesTest {
                     }
                 };
         new NodeLink(
-                        new NodeId(1), "node1",
+                        new NodeId(1),
+                        "node1",
                         ScatteredNode::new,
                         QuorumConfig.of(1 << 20, 1_000),
                         (_, _, _) -> {})

@@ -287,7 +287,8 @@ public final class MemoryCluster implements AutoCloseable {
             answer.addReplicas(
                     Replica.newBuilder()
                             .setNode(i)
-                            .setName("node" + i).setHost("memory")
+                            .setName("node" + i)
+                            .setHost("memory")
                             .setHostnameHash(NameHash.of("host" + i))
                             .setRackHash(NameHash.of("rack" + i))
                             .setPort(i)

@@ -94,7 +94,8 @@ class SilentNodeTest {
         var runs = new BufferPool("runs", 64 << 20);
         var link =
                 new NodeLink(
-                        new NodeId(1), "node1",
+                        new NodeId(1),
+                        "node1",
                         SilentNode::new,
                         new QuorumConfig(256, 0, 0, 1_000),
                         (_, _, _) -> {});
@@ -131,7 +132,8 @@ class SilentNodeTest {
     void bytesDoNotWaitForIt() {
         var link =
                 new NodeLink(
-                        new NodeId(1), "node1",
+                        new NodeId(1),
+                        "node1",
                         SilentNode::new,
                         QuorumConfig.of(1 << 20, 1_000),
                         (_, _, _) -> {});

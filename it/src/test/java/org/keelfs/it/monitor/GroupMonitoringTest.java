@@ -98,8 +98,7 @@ final class GroupMonitoringTest {
     }
 
     private static void awaitErrorAlert(Cluster cluster, String leader, String server) {
-        var alert =
-                Pattern.compile("ALERT: .*" + server + " logged an error at .* on 127.0.0.1");
+        var alert = Pattern.compile("ALERT: .*" + server + " logged an error at .* on 127.0.0.1");
         Cluster.await(
                 SHELL,
                 "the alert about " + server,
@@ -141,9 +140,7 @@ final class GroupMonitoringTest {
                             .collect(Collectors.joining());
             assertEquals(
                     1,
-                    logs.lines()
-                            .filter(line -> line.matches(".*ALERT: .*node1 logged.*"))
-                            .count(),
+                    logs.lines().filter(line -> line.matches(".*ALERT: .*node1 logged.*")).count(),
                     logs);
         }
     }

@@ -138,7 +138,12 @@ final class PackHealingTest {
                 () -> {
                     String status = cluster.admin("status").output();
                     return status.contains(" lost ")
-                            && status.startsWith(lost + " has been silent") && status.lines().findFirst().orElseThrow().contains("Meanwhile 1 pack misses fragments, healing is paused");
+                            && status.startsWith(lost + " has been silent")
+                            && status.lines()
+                                    .findFirst()
+                                    .orElseThrow()
+                                    .contains(
+                                            "Meanwhile 1 pack misses fragments, healing is paused");
                 });
         assertTrue(holders().contains(lost));
         cluster.admin("heal", "resume").orThrow();

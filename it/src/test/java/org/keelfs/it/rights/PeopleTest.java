@@ -1,7 +1,7 @@
 package org.keelfs.it.rights;
 
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
@@ -73,8 +73,8 @@ final class PeopleTest {
                     .orThrow();
             cluster.shell("mkdir alice; chown 70000:70000 alice; sync .", SHELL).orThrow();
             assertFalse(cluster.admin("status").output().contains("role root"));
-String status = cluster.admin("status", "--json").output().replaceAll("\\s", "");
-assertTrue(status.contains("\"rootHosts\":[\"client\""), status);
+            String status = cluster.admin("status", "--json").output().replaceAll("\\s", "");
+            assertTrue(status.contains("\"rootHosts\":[\"client\""), status);
             logsInAndCopies(cluster);
             acceptsASecondVolume(cluster);
             try {

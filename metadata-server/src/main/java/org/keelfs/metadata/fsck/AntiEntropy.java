@@ -1,7 +1,5 @@
 package org.keelfs.metadata.fsck;
 
-import org.keelfs.namespace.Tables;
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -13,9 +11,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.keelfs.base.Plural;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.Tables;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -76,7 +76,7 @@ final class AntiEntropy implements Runnable, TableCheck.Steps {
     private void compareNodes(long beganNs) throws InterruptedException {
         if (!nodes.isEmpty()) {
             String names = new NodeNames(parts.log().readCommitted(Tables::nodes)).of(nodes);
-LOG.info("Comparing all replicas of {}", names);
+            LOG.info("Comparing all replicas of {}", names);
             var all =
                     new ChunksOfNodes(
                             parts.log(),

@@ -1,10 +1,7 @@
 package org.keelfs.metadata.fsck;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.CancellationException;
@@ -13,8 +10,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.heal.LostRanges.LostPart;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.ChunkId;
-import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.Chunks;
@@ -129,10 +126,10 @@ final class CheckRun implements Runnable {
     }
 
     private NodeNames readNodeNames() {
-return new NodeNames(parts.log().readCommitted(Tables::nodes));
-}
+        return new NodeNames(parts.log().readCommitted(Tables::nodes));
+    }
 
-// ---- a restored database ----
+    // ---- a restored database ----
 
     private void checkRestore() throws InterruptedException {
         if (parts.log().readCommitted(Restores::isPending)) {

@@ -1,11 +1,11 @@
 package org.keelfs.metadata.fsck;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
 import java.util.stream.IntStream;
 import org.keelfs.metadata.fsck.Finding.Kind;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.PackRow;
@@ -82,12 +82,7 @@ record PackVerdict(PackRow pack, List<FragmentState> states) {
         for (int i = 0; i < states.size(); i++) {
             NodeId node = pack.fragments().get(i).node();
             if (states.get(i) != FragmentState.GOOD) {
-                detail.add(
-                        "fragment %d on %s %s"
-                                .formatted(
-                                        i,
-                                        names.of(node),
-                                        states.get(i).text));
+                detail.add("fragment %d on %s %s".formatted(i, names.of(node), states.get(i).text));
             }
         }
         return new Finding(kind(), null, new ChunkId(pack.id()), detail.toString(), null);

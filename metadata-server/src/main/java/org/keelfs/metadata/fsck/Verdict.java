@@ -1,14 +1,13 @@
 package org.keelfs.metadata.fsck;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.StringJoiner;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.fsck.Finding.Kind;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.model.NodeId;
 import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.Digest;

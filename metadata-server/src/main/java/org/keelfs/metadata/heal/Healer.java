@@ -1,6 +1,5 @@
 package org.keelfs.metadata.heal;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -23,6 +22,7 @@ import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.FamilyMoves;

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.heal;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -19,6 +18,7 @@ import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -286,7 +286,8 @@ final class MoveDriver {
         ByteString subject = nodes.subject(target);
         if (client == null || subject == null) {
             return CompletableFuture.failedFuture(
-                    new FsException(Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
+                    new FsException(
+                            Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
         }
         order.setChunk(row.id().value())
                 .setFamily(row.keyId())

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.heal;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import com.google.protobuf.ByteString;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -16,6 +15,7 @@ import org.keelfs.metadata.command.SwapFragmentCommand;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeLinks;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
@@ -95,7 +95,8 @@ final class RebuildDriver {
         ByteString subject = nodes.subject(fresh.node());
         if (client == null || subject == null) {
             return CompletableFuture.failedFuture(
-                    new FsException(Errno.EIO, NodeNames.in(nodes).of(fresh.node()) + " is not connected"));
+                    new FsException(
+                            Errno.EIO, NodeNames.in(nodes).of(fresh.node()) + " is not connected"));
         }
         var order =
                 RebuildRequest.newBuilder()

@@ -84,11 +84,7 @@ final class ClusterEvents {
                 add(name + " is " + ClusterHealth.state(node).replaceAll(" [0-9].*", ""));
             }
         }
-        known.values()
-                .forEach(
-                        gone ->
-                                add(
-                                        new ClusterHealth(old).name(gone) + " is removed"));
+        known.values().forEach(gone -> add(new ClusterHealth(old).name(gone) + " is removed"));
     }
 
     private void compareMounts(StatusReply old, StatusReply now) {

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.monitor;
 
-import org.keelfs.report.ClusterHealth;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
@@ -19,6 +18,7 @@ import org.keelfs.base.Printable;
 import org.keelfs.metadata.monitor.Monitor.Look;
 import org.keelfs.port.OpenPort;
 import org.keelfs.port.WebCall;
+import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
 import org.keelfs.rpc.RpcMethod;
@@ -289,12 +289,16 @@ public final class Dashboard {
     }
 
     /** The number stays if the monitor does not know the node yet. */
-private String nodeName(String number) {
-var health = new ClusterHealth(monitor.status());
-return health.status().getNodesList().stream().filter(node -> String.valueOf(node.getNode()).equals(number)).map(health::name).findFirst().orElse(number);
-}
+    private String nodeName(String number) {
+        var health = new ClusterHealth(monitor.status());
+        return health.status().getNodesList().stream()
+                .filter(node -> String.valueOf(node.getNode()).equals(number))
+                .map(health::name)
+                .findFirst()
+                .orElse(number);
+    }
 
-private String act(String what, String node) {
+    private String act(String what, String node) {
         return switch (what) {
             case "pause-healing" -> heal(HealRequest.newBuilder().setPause(true));
             case "resume-healing" -> heal(HealRequest.newBuilder().setResume(true));

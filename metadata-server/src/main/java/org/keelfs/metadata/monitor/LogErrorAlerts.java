@@ -1,11 +1,11 @@
 package org.keelfs.metadata.monitor;
 
-import org.keelfs.report.ClusterHealth;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.Concern;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.NodeStatus;

@@ -12,22 +12,33 @@ import org.keelfs.namespace.NodeRow;
  * @param rows of all stores, also the removed ones
  */
 public record NodeNames(List<NodeRow> rows) {
-/** Call it on the executor of the table. */
-public static NodeNames in(NodeTable table) {
-return new NodeNames(table.all().stream().map(NodeTable.Node::row).toList());
-}
+    /** Call it on the executor of the table. */
+    public static NodeNames in(NodeTable table) {
+        return new NodeNames(table.all().stream().map(NodeTable.Node::row).toList());
+    }
 
-/** See {@link NodeId#label}. Commands do not find a removed store, so its name is free again. */
-public String of(NodeId id) {
-return rows.stream().filter(row -> row.id().equals(id)).findFirst().map(row -> id.label(row.name(), isShared(row))).orElseGet(() -> id.label("an unknown node", true));
-}
+    /**
+     * See {@link NodeId#label}. Commands do not find a removed store, so its name is free again.
+     */
+    public String of(NodeId id) {
+        return rows.stream()
+                .filter(row -> row.id().equals(id))
+                .findFirst()
+                .map(row -> id.label(row.name(), isShared(row)))
+                .orElseGet(() -> id.label("an unknown node", true));
+    }
 
-/** The names, with commas between them. */
-public String of(Collection<NodeId> ids) {
-return ids.stream().sorted().map(this::of).collect(Collectors.joining(", "));
-}
+    /** The names, with commas between them. */
+    public String of(Collection<NodeId> ids) {
+        return ids.stream().sorted().map(this::of).collect(Collectors.joining(", "));
+    }
 
-private boolean isShared(NodeRow row) {
-return rows.stream().anyMatch(other -> !other.gone() && !other.id().equals(row.id()) && other.name().equals(row.name()));
-}
+    private boolean isShared(NodeRow row) {
+        return rows.stream()
+                .anyMatch(
+                        other ->
+                                !other.gone()
+                                        && !other.id().equals(row.id())
+                                        && other.name().equals(row.name()));
+    }
 }

@@ -36,7 +36,6 @@ import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcServer;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.rpc.RpcTransport;
-import org.keelfs.security.tls.Role;
 import org.keelfs.security.tls.TlsIdentity;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
 import org.keelfs.wire.proto.MetadataProto.RaftReply;

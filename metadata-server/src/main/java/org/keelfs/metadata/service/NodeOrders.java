@@ -1,6 +1,5 @@
 package org.keelfs.metadata.service;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -20,6 +19,7 @@ import org.keelfs.metadata.command.PutNodeCommand;
 import org.keelfs.metadata.heal.Healer;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.service;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -21,6 +20,7 @@ import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.NodeAdmission;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.nodes.NodeReport;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.restore.LogMarks;
@@ -230,7 +230,11 @@ public final class NodeService {
             var _ = log.submit(new PutNodeCommand(longer));
         }
         if (request.getDamagedCount() > 0) {
-            limited.say(id, NodeNames.in(nodes).of(id) + " has " + Plural.of(request.getDamagedCount(), "damaged chunk"));
+            limited.say(
+                    id,
+                    NodeNames.in(nodes).of(id)
+                            + " has "
+                            + Plural.of(request.getDamagedCount(), "damaged chunk"));
         }
         garbage.onDropped(id, request.getDroppedList().stream().map(ChunkId::new).toList());
         reply.addAllKeys(issuer.keysFor(id, issuer.serverTimeMs()));
@@ -283,7 +287,12 @@ public final class NodeService {
         }
         if (!node.row().name().equals(rpc.peer().commonName())) {
             throw new RpcException(
-                    RpcStatus.REFUSED, "the store of " + node.row().name() + " is not " + rpc.peer().commonName() + "'s");
+                    RpcStatus.REFUSED,
+                    "the store of "
+                            + node.row().name()
+                            + " is not "
+                            + rpc.peer().commonName()
+                            + "'s");
         }
         return node;
     }

@@ -1,6 +1,5 @@
 package org.keelfs.metadata.fsck;
 
-import org.keelfs.metadata.nodes.NodeNames;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -10,7 +9,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
 import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +17,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.fsck.Replica.State;
 import org.keelfs.metadata.heal.Reseal;
+import org.keelfs.metadata.nodes.NodeNames;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.InodeId;

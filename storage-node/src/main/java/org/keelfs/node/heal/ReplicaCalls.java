@@ -33,12 +33,12 @@ final class ReplicaCalls {
     }
 
     /** For messages. */
-String name(NodeId node) {
-Replica replica = replicas.get(node);
-return replica == null ? node.toString() : replica.getName();
-}
+    String name(NodeId node) {
+        Replica replica = replicas.get(node);
+        return replica == null ? node.toString() : replica.getName();
+    }
 
-/** Replicas on nodes with recent heartbeats. */
+    /** Replicas on nodes with recent heartbeats. */
     List<NodeId> living() {
         return replicas.entrySet().stream()
                 .filter(entry -> entry.getValue().getAlive())

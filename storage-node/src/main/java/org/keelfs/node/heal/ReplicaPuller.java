@@ -499,7 +499,8 @@ public final class ReplicaPuller implements AutoCloseable {
             try {
                 frame = calls.send(node, request).get();
             } catch (ExecutionException e) {
-                throw new FsException(Errno.EIO, calls.name(node) + ": " + Futures.cause(e).getMessage());
+                throw new FsException(
+                        Errno.EIO, calls.name(node) + ": " + Futures.cause(e).getMessage());
             }
             try {
                 return use.of(frame.reply());
