@@ -85,7 +85,7 @@ final class PeerSlot {
         this.port = port;
         this.expected = expected;
         this.incoming = incoming;
-        this.outgoing = new CallFactory(transport, loop, Endpoints.of(host, port));
+        this.outgoing = new CallFactory(transport, loop, peer());
     }
 
     // ---- any thread ----

@@ -42,7 +42,7 @@ final class RpcCall {
     /**
      * @param bytesInFlight counter of unanswered bytes; this call's bytes are added already and
      *     taken off at its end
-     * @param peer address for messages
+     * @param peer name and address for messages
      * @param onReply takes a reply before the future completes
      */
     RpcCall(

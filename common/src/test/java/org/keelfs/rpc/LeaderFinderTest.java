@@ -245,7 +245,7 @@ class LeaderFinderTest {
         assertFalse(Files.exists(MemberList.fileBeside(certificate)));
         a.transport.close();
         assertEquals(
-                "STATUS to " + a.address() + ": connection refused",
+                "STATUS to the metadata server at " + a.address() + ": connection refused",
                 failureOf(call(finder(a))).getMessage());
     }
 

@@ -159,7 +159,7 @@ final class ChunkRepair {
                                 });
     }
 
-    private static void log(
+    private void log(
             OpenChunk chunk,
             NodeId node,
             @Nullable CatchUpOutcome outcome,

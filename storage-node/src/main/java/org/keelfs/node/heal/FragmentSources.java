@@ -208,11 +208,7 @@ final class FragmentSources {
             var request = new RegisterRequest.Read(fragment.id(), fragment.epoch(), run);
             return calls.ask(fragment.node(), request, reply -> take(source, reply, run, into));
         } catch (ExecutionException | RpcException e) {
-            LOG.info(
-                    "{} does not give {}: {}",
-                    calls.name(fragment.node()),
-                    fragment.id(),
-                    e.getMessage());
+            LOG.info("The fragment {} cannot be read: {}", fragment.id(), e.getMessage());
             usable.remove(Integer.valueOf(source)); // Each further request could take as long.
             return false;
         }
