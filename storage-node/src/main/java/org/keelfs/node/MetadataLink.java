@@ -34,6 +34,9 @@ import org.slf4j.LoggerFactory;
 final class MetadataLink implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MetadataLink.class);
 
+    /** Metadata servers that start together with this node have a leader within this time. */
+    private static final long ELECTION_NS = 60_000_000_000L;
+
     private static final long CALL_TIMEOUT_MS = 5_000;
 
     /** Used until the answer to the first registration gives the server's interval. */
@@ -153,8 +156,7 @@ final class MetadataLink implements AutoCloseable {
                 silent = false;
             }
         } catch (RpcException e) {
-            // The transport tells of a server that has not been reached yet.
-            if (!silent && (node != 0 || e.status() != RpcStatus.UNREACHABLE)) {
+            if (!silent && (node != 0 || isFault(e.status(), System.nanoTime() - startedAtNs))) {
                 LOG.warn(
                         "metadata server {} does not answer: {}; trying again",
                         server.address(),
@@ -166,6 +168,12 @@ final class MetadataLink implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             LOG.error("the calls to metadata server {} failed", server.address(), e);
         }
+    }
+
+    /** Whether a failed registration needs a warning. The transport tells of an absent server. */
+    static boolean isFault(RpcStatus status, long runningNs) {
+        return status == RpcStatus.REFUSED
+                || (status != RpcStatus.UNREACHABLE && runningNs >= ELECTION_NS);
     }
 
     private void register() throws InterruptedException, IOException {
