@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
@@ -31,6 +32,7 @@ final class LeaseExchangeTest {
     private static final int STEPS = 600;
 
     @Test
+    @Tag("extended")
     void whoWaitsForALeaseGetsItWithoutAnythingBeingSentAgain() {
         for (long seed = 1; seed <= 2_000; seed++) {
             try {

@@ -29,6 +29,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -244,6 +245,7 @@ class BadPeerTest {
 
     /** A promised length takes no memory, and a frame that never ends ends its connection. */
     @Test
+    @Tag("extended")
     void peersThatDripLongFramesTakeLittleMemoryAndAreCutOff() throws Exception {
         restartWithQuickPings();
         var length = ByteBuffer.allocate(4).putInt(0, FrameCodec.FRAME_BYTES_MAX).array();

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.Random;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -69,6 +70,7 @@ class LayerModelTest {
 
     @ParameterizedTest
     @EnumSource(value = LayerMutant.class, mode = EnumSource.Mode.EXCLUDE, names = "NONE")
+    @Tag("extended")
     void isCaught(LayerMutant mutant) {
         var broken =
                 assertThrows(

@@ -18,6 +18,7 @@ import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -228,6 +229,7 @@ class MetadataServerTest {
     }
 
     @Test
+    @Tag("extended")
     void theStateOfANodeIsTheOneAfterTheLastOrder() throws Exception {
         server.registerNodes(1);
         server.restart();

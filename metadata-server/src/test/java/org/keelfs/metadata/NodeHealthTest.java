@@ -16,6 +16,7 @@ import java.util.function.Predicate;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
@@ -165,6 +166,7 @@ final class NodeHealthTest {
     }
 
     @Test
+    @Tag("extended")
     void aClosedPortIsNamedUntilItIsOpen() throws IOException {
         add(8, 8, 8);
         assertEquals(0, newChunk().getErrno());
@@ -178,6 +180,7 @@ final class NodeHealthTest {
     }
 
     @Test
+    @Tag("extended")
     void aComparisonWithoutAnswersIsNotDone() throws IOException {
         add(8, 8, 8);
         assertEquals(0, newChunk().getErrno());
@@ -187,6 +190,7 @@ final class NodeHealthTest {
 
     /** Each check ends the one before it, so only the comparison can come to a result. */
     @Test
+    @Tag("extended")
     void aComparisonGoesOnWhileChecksBegin() throws IOException {
         add(8, 8, 8);
         assertEquals(0, newChunk().getErrno());

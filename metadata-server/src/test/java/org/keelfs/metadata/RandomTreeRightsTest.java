@@ -31,6 +31,7 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -79,6 +80,7 @@ final class RandomTreeRightsTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2})
+    @Tag("extended")
     void eachRoleGetsWhatOneOfItsProcessesWouldGet(long seed) throws Exception {
         server = new TestServer(directory);
         int joinPort = TestPeople.openJoinPort(server);

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,6 +45,7 @@ final class ReclaimTest {
 
     /** The silent mount still serves its cache. */
     @Test
+    @Tag("extended")
     void aServerWithAShorterTermWaitsForTheTermOfTheSession() throws Exception {
         long file = a.create(a.root, "f").getInode().getInode();
         long renewedNs = System.nanoTime();

@@ -304,7 +304,7 @@ final class LocalStart {
     }
 
     private static void suggest(String command, String purpose) {
-        System.out.printf("  %-54s  # %s%n", command, purpose);
+        System.out.printf("  %-56s  # %s%n", command, purpose);
     }
 
     /** The command line of a script of this checkout, for this cluster. */

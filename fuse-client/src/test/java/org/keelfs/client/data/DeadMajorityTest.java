@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -214,12 +215,14 @@ class DeadMajorityTest {
 
     @ParameterizedTest
     @EnumSource(Call.class)
+    @Tag("extended")
     void silentNodes(Call call) {
         endsWithEio(call, Mood.SILENT);
     }
 
     @ParameterizedTest
     @EnumSource(Call.class)
+    @Tag("extended")
     void deadNodes(Call call) {
         endsWithEio(call, Mood.DOWN);
     }

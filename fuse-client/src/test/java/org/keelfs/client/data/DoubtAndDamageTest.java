@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Errno;
@@ -95,6 +96,7 @@ class DoubtAndDamageTest {
     }
 
     @Test
+    @Tag("extended")
     void seekingBesideWritesFindsEverySector() throws Exception {
         BufferedFileData data = mount();
         int sectors = 200;

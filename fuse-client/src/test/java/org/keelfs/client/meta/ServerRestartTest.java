@@ -13,6 +13,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -89,6 +90,7 @@ class ServerRestartTest {
 
     @ParameterizedTest
     @ValueSource(longs = {1, 2, 3})
+    @Tag("extended")
     void nothingAnsweredIsLostTwiceOrOutOfOrder(long seed) throws Exception {
         var server = new CrashingServer(seed, timer);
         try (var mount = new TestSession(server, new NobodyEvicts(), TIMEOUT_MS)) {

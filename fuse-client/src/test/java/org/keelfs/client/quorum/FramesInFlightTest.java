@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.buffer.PayloadBuffer;
@@ -52,6 +53,7 @@ class FramesInFlightTest {
 
     /** Two hide a round trip behind sending, two more a slow group commit. */
     @Test
+    @Tag("extended")
     void fourFramesOfAMebibyteAreOnTheirWay() {
         write(256);
         await().atMost(REPLY_MS / 2, TimeUnit.MILLISECONDS)
@@ -59,6 +61,7 @@ class FramesInFlightTest {
     }
 
     @Test
+    @Tag("extended")
     void whatIsSmallWaitsForOneOfTwoFramesAndLeavesTogether() {
         write(1);
         await().pollDelay(REPLY_MS / 4, TimeUnit.MILLISECONDS).until(() -> true);

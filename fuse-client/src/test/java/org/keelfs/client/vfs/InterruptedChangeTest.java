@@ -12,6 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.base.Errno;
@@ -232,6 +233,7 @@ class InterruptedChangeTest {
 
     /** The server cannot fence a chunk of the file, as most of its nodes are silent. */
     @Test
+    @Tag("extended")
     void aTruncationThatTheServerCannotDoEnds() {
         Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.EXCLUSIVE);
         InodeId file = made.entry().attributes().inode();
@@ -255,6 +257,7 @@ class InterruptedChangeTest {
 
     /** The truncation itself goes on. Until its end, no call may change the file. */
     @Test
+    @Tag("extended")
     void nobodyWaitsForATruncationForEver() {
         Created made = vfs.create(CALL, InodeId.ROOT, NAME, 0644, OpenFlags.WRITE_ONLY);
         InodeId file = made.entry().attributes().inode();

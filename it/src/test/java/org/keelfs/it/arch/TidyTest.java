@@ -72,11 +72,11 @@ final class TidyTest {
                             mainOf(),
                             "a test that runs; scripts/test says what a host lacks"),
                     new Banned(
-                            "@Tag\\((?!Tags\\.)",
+                            "@Tag\\((?!Tags\\.|\"extended\")",
                             mainOf(),
                             "a constant of Tags, which scripts/test finds"),
                     new Banned(
-                            "@Tag\\(",
+                            "@Tag\\((?!\"extended\")",
                             Pattern.compile("^it/.*Test\\.java:").asPredicate(),
                             "a test class of the module it, where scripts/test looks for tags"),
                     new Banned("import org\\.junit\\.Test;", mainOf(), "JUnit Jupiter"));

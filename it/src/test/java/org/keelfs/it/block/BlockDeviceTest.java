@@ -50,7 +50,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 /** Block devices of two hosts, beside a mount. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class BlockDeviceTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final long CHUNK = 64 << 20;

@@ -22,7 +22,7 @@ import org.keelfs.it.cluster.Tags;
 
 /** {@code keelfs block serve} with clients that others wrote: libnbd, qemu and fio. */
 @Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class NbdClientsTest {
     /** Leaves the contents of the device in the file "image". */
     private static final String CLIENTS =

@@ -19,7 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** scripts/install.sh on a host without apt and without a JDK. The archive is on loopback. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class InstallScriptTest {
     /** The archive has links to the JDK of this test, and so it stays small. */
     private static final String PREPARE =

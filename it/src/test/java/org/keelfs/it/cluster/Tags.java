@@ -6,11 +6,11 @@ public final class Tags {
      * The part of {@code --all} that CI adds to the quick tier. A test of a class with this tag
      * belongs to another part if it has that part's tag.
      */
-    public static final String CLUSTER = "cluster";
+    public static final String EXTENDED = "extended";
 
     /**
-     * A test of the part {@link #CLUSTER} that measures time, or counts what timers batch. No other
-     * test runs beside it.
+     * A test of the part {@link #EXTENDED} that measures time, or counts what timers batch. No
+     * other test runs beside it.
      */
     public static final String ALONE = "alone";
 

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class UpDownTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 
@@ -281,7 +281,22 @@ final class UpDownTest {
         }
     }
 
-    private static void assertOrderlyEnd(Cluster ended) {
+    @Test
+    @Tag(Tags.COMMANDS)
+    void threeMetadataServersLogNoWarningAtTheFirstJobOrARestart(
+            @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+                    Path other) {
+        try (var group =
+                Cluster.builder().metadata(3).nodes(1).replicas(1).start(other.resolve("run"))) {
+            group.shell("mkdir d; touch d/{1..1500}; cat d/*; rm -r d", SHELL).orThrow();
+            group.down();
+            group.up();
+            group.down();
+            assertNoWarning(group);
+        }
+    }
+
+    private static void assertNoWarning(Cluster ended) {
         for (String process : ended.parts()) {
             List<String> warnings =
                     ended.log(process)
@@ -292,6 +307,10 @@ final class UpDownTest {
                             .toList();
             assertEquals(List.of(), warnings, process);
         }
+    }
+
+    private static void assertOrderlyEnd(Cluster ended) {
+        assertNoWarning(ended);
         // A line begins with its time.
         String node = lastLine(ended, "node1", "node1 stopped");
         String server = lastLine(ended, "metadata1", "metadata1 stops");

@@ -34,7 +34,7 @@ import org.keelfs.it.cluster.Tags;
 /** Two mounts append to one log in turn, so its lease moves with each line. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class AppendsInTurnTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
 

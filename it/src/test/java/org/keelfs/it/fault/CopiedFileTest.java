@@ -34,7 +34,7 @@ import org.keelfs.it.cluster.Tags;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class CopiedFileTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final Duration DROPPED = Duration.ofSeconds(60);

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class CutOffTest {
     private static final Logger LOG = LoggerFactory.getLogger(CutOffTest.class);
     private static final Duration SHELL = Duration.ofSeconds(120);

@@ -34,7 +34,7 @@ import org.keelfs.it.cluster.Tags;
 /** A program hangs on a mount: one command says why. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 200, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class ExplainedWaitsTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final Duration SOON = Duration.ofSeconds(20);

@@ -31,7 +31,7 @@ import org.keelfs.namespace.RowRepair;
 import org.keelfs.namespace.Tables;
 
 /** {@code keelfs fsck} on a cluster that works, that was damaged, and that has lost nodes. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class FsckTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final int CLEAN = 0;

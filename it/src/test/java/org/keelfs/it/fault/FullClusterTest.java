@@ -25,7 +25,7 @@ import org.keelfs.it.cluster.Tags;
 /** Nodes that take no bytes cost no file its contents, unless a call fails for these contents. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class FullClusterTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final String NO_SPACE = "No space left on device";

@@ -23,7 +23,7 @@ import org.keelfs.it.cluster.Tags;
 /** Storage nodes that never come back: their chunks get other nodes while programs go on. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class HealingTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
 

@@ -26,7 +26,7 @@ import org.keelfs.it.cluster.Tags;
 /** Two mounts of which one stands still, and a metadata server that is killed below both. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class MountFaultTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
     private static final int TERM_MS = 4_000;

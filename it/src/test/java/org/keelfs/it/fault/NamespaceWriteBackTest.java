@@ -33,7 +33,7 @@ import org.keelfs.it.cluster.Tags;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class NamespaceWriteBackTest {
     private static final String SYNC = "KEELFS_SYNC_NAMESPACE";
     private static final Duration SHELL = Duration.ofSeconds(120);

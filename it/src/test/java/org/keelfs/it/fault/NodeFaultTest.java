@@ -31,7 +31,7 @@ import org.keelfs.it.cluster.Tags;
 /** Storage nodes die, come back and rot below a mount at work. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class NodeFaultTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
 

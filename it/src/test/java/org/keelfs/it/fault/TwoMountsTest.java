@@ -39,7 +39,7 @@ import org.keelfs.it.cluster.Tags;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class TwoMountsTest {
     private static final Duration SHELL = Duration.ofSeconds(200);
     private static final long NAMES_S = 5;

@@ -26,12 +26,14 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.buffer.WrappedPayload;
 import org.keelfs.config.ConfigFile;
+import org.keelfs.it.cluster.Tags;
 import org.keelfs.metadata.MetadataConfig;
 import org.keelfs.metadata.RunningServer;
 import org.keelfs.model.Payload;
@@ -73,6 +75,7 @@ import org.slf4j.LoggerFactory;
  * afterwards. Longer runs: {@code -Dkeelfs.fuzz.seed=7 -Dkeelfs.fuzz.calls=1000000}.
  */
 @Timeout(3_600)
+@Tag(Tags.EXTENDED)
 final class ServerFuzzerTest {
     private static final long SEED = Long.getLong("keelfs.fuzz.seed", 1);
     private static final int CALLS = Integer.getInteger("keelfs.fuzz.calls", 6_000);

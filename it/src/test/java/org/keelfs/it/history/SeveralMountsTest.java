@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 60, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class SeveralMountsTest {
     private static final long SECONDS = Long.getLong("keelfs.history.seconds", 20);
     private static final long SEED = Long.getLong("keelfs.history.seed", 1);

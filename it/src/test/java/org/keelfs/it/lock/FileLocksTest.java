@@ -39,7 +39,7 @@ import org.keelfs.model.InodeId;
 /** flock(2), fcntl(2) and OFD locks between two mounts. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class FileLocksTest {
     private static final Duration SOON = Duration.ofSeconds(30);
     private static final Duration SHELL = Duration.ofSeconds(200);

@@ -12,7 +12,7 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
 
 /** System calls answer on the mount what they answer on a local directory. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class ConformanceTest extends MountTest {
     /** For longer runs: {@code -Dkeelfs.posix.seeds=200 -Dkeelfs.posix.calls=5000}. */
     private static final long SEEDS = Long.getLong("keelfs.posix.seeds", 5);

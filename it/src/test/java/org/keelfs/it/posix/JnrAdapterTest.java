@@ -13,7 +13,7 @@ import org.keelfs.it.bench.MemoryFileSystem;
 import org.keelfs.it.cluster.Tags;
 
 /** The adapter of jnr-fuse, within the limits of libfuse 2. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class JnrAdapterTest extends AdapterContract {
     /**
      * libfuse 2 knows no such requests, gives names as strings, and has no path for an unlinked

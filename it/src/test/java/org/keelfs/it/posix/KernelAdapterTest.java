@@ -34,7 +34,7 @@ import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
 
 /** The adapter of the kernel protocol over a file system that answers at once. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class KernelAdapterTest extends AdapterContract {
     private static final Duration SOON = Duration.ofSeconds(60);
     private static final Call CALL = new Call(Caller.ROOT, 0, 0, true);

@@ -9,7 +9,7 @@ import org.keelfs.it.cluster.Tags;
 
 /** A directory of many entries: made by several processes, listed, read from cookies, removed. */
 @Timeout(value = 240, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class LargeDirectoryTest extends MountTest {
     /** For a long run: {@code -Dkeelfs.posix.entries=1000000}. */
     private static final int ENTRIES = Integer.getInteger("keelfs.posix.entries", 20_000);

@@ -7,7 +7,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.it.cluster.Tags;
 
 /** Programs that change a directory while they read it. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class ListingTest extends MountTest {
     /** More entries than one answer to the kernel holds. */
     private static final String CHANGE_EACH =

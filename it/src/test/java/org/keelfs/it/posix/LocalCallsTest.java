@@ -5,7 +5,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.it.cluster.Tags;
 
 /** Calls for which the kernel asks the daemon in ways of its own answer as on a local directory. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class LocalCallsTest extends MountTest {
     /** The errno of each refusal is in what the tools say. */
     @Test

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.keelfs.it.cluster.Tags;
 
 /** Ordinary tools do ordinary work on the mount. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class OrdinaryToolsTest extends MountTest {
     /** Some thousand files of all kinds and sizes in {@code $LOCAL/tree}, always the same. */
     private static final String MAKE_TREE =

@@ -18,7 +18,7 @@ import org.keelfs.it.cluster.Tags;
 
 /** Quotas as programs and administrators see them, on three mounts. */
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class QuotaTest {
     private static final Duration SHELL = Duration.ofSeconds(200);
 

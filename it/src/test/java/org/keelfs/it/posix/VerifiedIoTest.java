@@ -7,7 +7,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.Tags;
 
 /** Bytes come back as they were written, under load and far out. */
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 class VerifiedIoTest extends MountTest {
     /** For longer runs: {@code -Dkeelfs.posix.exerciser=100000}. */
     private static final long OPERATIONS = Long.getLong("keelfs.posix.exerciser", 6_000);

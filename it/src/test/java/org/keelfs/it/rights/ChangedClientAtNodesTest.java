@@ -35,7 +35,7 @@ import org.keelfs.wire.proto.MetadataProto.Layout;
 /** A changed client with the role writer takes its capabilities to real storage nodes. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class ChangedClientAtNodesTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final SectorRun FIRST = new SectorRun(0, 1);

@@ -51,7 +51,7 @@ import org.keelfs.wire.proto.PackProto.PackGrant;
 /** A changed client with the role writer tries to change files by packing them. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 180, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class ChangedPackerTest {
     private static final Duration SHELL = Duration.ofSeconds(60);
     private static final List<SectorAnswer> REFUSED =

@@ -20,7 +20,7 @@ import org.keelfs.it.cluster.Tags;
 
 /** Honest mounts and commands of limited sessions, against the server that checks them. */
 @Timeout(value = 240, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class LimitedMountTest {
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     static Path directory;

@@ -19,7 +19,7 @@ import org.keelfs.it.cluster.Tags;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 600, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class PastFilesTest {
     private static final String FUNCTIONS =
             """

@@ -29,7 +29,7 @@ import org.keelfs.it.cluster.Tags;
 /** Searches a backup of the metadata and the disk of a node for secrets, as a thief would. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(120)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class StolenBackupTest {
     /** Compression leaves random text as it is. */
     private final String name = UUID.randomUUID().toString().replace("-", "");

@@ -62,7 +62,7 @@ class FailoverSimulatorTest {
     }
 
     @Test
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void thePromisesHoldWithTwoLeadersAndLostEntries() {
         playSwarm(SEEDS);
     }
@@ -93,7 +93,7 @@ class FailoverSimulatorTest {
 
     @ParameterizedTest
     @EnumSource(FailoverMutant.class)
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void isCaught(FailoverMutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

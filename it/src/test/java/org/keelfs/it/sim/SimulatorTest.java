@@ -46,7 +46,7 @@ class SimulatorTest {
     }
 
     @Test
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void everySeedOfTheSwarmIsLinearizableAndEnds() {
         long answered = 0;
         for (long seed = 1; seed <= SEEDS; seed++) {
@@ -82,7 +82,7 @@ class SimulatorTest {
     }
 
     @Test
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void packingChangesNoByteAndLosesNoFragment() {
         playWithPackers(PACK_SEEDS);
     }
@@ -111,7 +111,7 @@ class SimulatorTest {
     }
 
     @Test
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void aSnapshotNeverChangesAndHasTheWritesOfItsTime() {
         playWithSnapshots(SNAPSHOT_SEEDS);
     }
@@ -144,7 +144,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(Mutant.class)
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void theRightRulesHoldInTheScenarioOf(Mutant variant) {
         SimOptions options = variant.options(1);
         int seeds =
@@ -159,7 +159,7 @@ class SimulatorTest {
 
     @ParameterizedTest
     @EnumSource(value = Mutant.class, mode = EnumSource.Mode.MATCH_NONE, names = "NONE.*")
-    @Tag(Tags.CLUSTER)
+    @Tag(Tags.EXTENDED)
     void isCaught(Mutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,

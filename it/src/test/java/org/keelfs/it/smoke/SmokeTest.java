@@ -73,6 +73,18 @@ final class SmokeTest {
                         .setting("heal-after", "10s")
                         .prepare(directory.resolve("run"));
         outputOfUp = cluster.up();
+        archiveClasses();
+    }
+
+    /** With the classes of one command in an archive (JEP 350), the others take half the time. */
+    private void archiveClasses() {
+        String flags = cluster.environment().get("KEELFS_JVM_FLAGS") + " -Xlog:cds*=off -XX:";
+        Path archive = home.resolve("classes.jsa");
+        // A JVM refuses an archive beside a cache of scripts/train.
+        cluster.environment().put("KEELFS_AOT_DIR", home.toString());
+        cluster.environment().put("KEELFS_JVM_FLAGS", flags + "ArchiveClassesAtExit=" + archive);
+        run("echo first | admin put - first");
+        cluster.environment().put("KEELFS_JVM_FLAGS", flags + "SharedArchiveFile=" + archive);
     }
 
     private String run(String script) {

@@ -34,7 +34,7 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
 /** Programs on two mounts change files, and read their snapshots. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class SnapshotTest {
     private static final Duration SHELL = Duration.ofSeconds(120);
 

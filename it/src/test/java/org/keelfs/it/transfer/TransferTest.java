@@ -50,7 +50,7 @@ import org.keelfs.model.Name;
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-@Tag(Tags.CLUSTER)
+@Tag(Tags.EXTENDED)
 final class TransferTest {
     private static final Duration SHELL = Duration.ofSeconds(240);
 

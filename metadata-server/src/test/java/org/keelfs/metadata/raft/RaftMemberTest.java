@@ -18,6 +18,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.FileTrees;
@@ -118,6 +119,7 @@ class RaftMemberTest {
     }
 
     @Test
+    @Tag("extended")
     void aFollowerThatHasMissedPurgedEntriesGetsASnapshotAndRestartsFromIt() throws IOException {
         first.add(third);
         third.close();

@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -95,6 +96,7 @@ final class BrokenStoreTest {
 
     @ParameterizedTest
     @EnumSource
+    @Tag("extended")
     void isCaught(Variant variant) throws Exception {
         run(variant, variant.original);
         var failure =

@@ -13,6 +13,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.keelfs.model.Payload;
@@ -60,6 +61,7 @@ class RecoveryTest {
     }
 
     @Test
+    @Tag("extended")
     void aLogCutAtAnyByteKeepsTheRecordsInFrontOfTheCut() throws Exception {
         var whole = closedLog(RECORDS);
         byte[] bytes = whole.bytes(FIRST_SEGMENT);
@@ -85,6 +87,7 @@ class RecoveryTest {
     }
 
     @Test
+    @Tag("extended")
     void aFlippedByteOfADurableRecordIsDamageNotATornTail() throws Exception {
         byte[] bytes = closedLog(3).bytes(FIRST_SEGMENT);
         var all = new ArrayList<LogRecord>();
