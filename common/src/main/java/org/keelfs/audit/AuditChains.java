@@ -54,6 +54,9 @@ public record AuditChains(AuditTables rows) {
     /** An alert lasts for this long. */
     private static final long ALERT_MS = 600_000;
 
+    /** A new cluster is filled and tried in this time, and so gets its first usual counts. */
+    private static final long FIRST_DAY_MS = 86_400_000;
+
     private static final int ALERTS_MAX = 64;
 
     private static final String HEAD = "head";
@@ -80,11 +83,12 @@ public record AuditChains(AuditTables rows) {
                         .setSession(session)
                         .addAllEvents(events);
         long bytes = put(head, chain, record);
-        List<AuditAlert> alerts = usage.add(stamp, events, chain == MAIN ? bytes : 0);
+        List<AuditAlert> alerts =
+                usage.add(stamp, events, chain == MAIN ? bytes : 0, () -> isFirstDay(stamp));
         boolean all = usage.bytes() >= share;
-        boolean usedUp = before < (all ? share : share / 2) && usage.bytes() >= share / 2;
-        long logBytes = head.getChains(MAIN).getBytes() + head.getChains(OVERFLOW).getBytes();
-        if (usage.takeShareAlert(usedUp, logBytes >= head.getLimitBytes() / 2)) {
+        if (before < (all ? share : share / 2)
+                && usage.bytes() >= share / 2
+                && !isFirstDay(stamp)) {
             String text =
                     "%s has used up %s of its share of the audit log for today, and its further %s are dropped first: look at them, or raise audit-size"
                             .formatted(
@@ -98,6 +102,16 @@ public record AuditChains(AuditTables rows) {
         }
         rows.putState(USAGE + stamp.who(), usage.stored().toByteArray());
         rows.putState(HEAD, head.build().toByteArray());
+    }
+
+    /**
+     * Whether the log began less than a day ago. A new holder gets no such day: the thief of an
+     * invitation would have it too.
+     */
+    private boolean isFirstDay(AuditStamp stamp) {
+        AuditRecord first = record(1);
+        // A clock that was far ahead must not prolong the day.
+        return first != null && Math.abs(stamp.timeMs() - first.getTimeMs()) < FIRST_DAY_MS;
     }
 
     /**

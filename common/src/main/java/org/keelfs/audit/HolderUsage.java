@@ -2,6 +2,7 @@ package org.keelfs.audit;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import org.keelfs.wire.proto.AuditProto.AuditAlert;
 import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditUsage;
@@ -22,34 +23,22 @@ final class HolderUsage {
 
     private static final long COUNT_MIN = 1_000;
 
-    /**
-     * The same on a holder's first day, when its usual counts are not known yet. Some copies of a
-     * large source tree stay below it. Refusals are no ordinary work, and keep {@link #COUNT_MIN}.
-     */
-    private static final long FIRST_DAY_COUNT_MIN = 500_000;
-
     /** The server's reads and the mount's opens count apart: most files have both. */
     private static final List<String> KINDS = List.of("reads", "opens", "removals", "refusals");
 
     private final long window;
-    private final long firstWindow;
     private final long[] counts = new long[KINDS.size()];
     private final long[] peaks = new long[DAYS * KINDS.size()];
     private long bytes;
-    private boolean shareAlertDue;
 
     HolderUsage(AuditUsage stored, long nowMs) {
         window = nowMs / WINDOW_MS;
-        // A clock that was ahead must not prolong the first day.
-        firstWindow =
-                stored.getCountsCount() == 0 ? window : Math.min(window, stored.getFirstWindow());
         long day = window / WINDOWS_PER_DAY;
         long storedDay = stored.getWindow() / WINDOWS_PER_DAY;
         if (stored.getCountsCount() != counts.length || stored.getPeaksCount() != peaks.length) {
             return;
         }
         bytes = day == storedDay ? stored.getBytes() : 0;
-        shareAlertDue = day == storedDay && stored.getShareAlertDue();
         // The peaks of today come first.
         int shift = Math.clamp(day - storedDay, 0, DAYS) * KINDS.size();
         for (int i = shift; i < peaks.length; i++) {
@@ -70,19 +59,16 @@ final class HolderUsage {
     }
 
     /**
-     * Whether to send the alert about the share now. The alert waits while the log has plenty of
-     * room, because no entry is about to be dropped then.
+     * Counts a record. Returns an alert for each count that has just become unusual.
      *
-     * @param usedUp whether this record has used up the share, or its first half
+     * @param isFirstDay whether the cluster is too new to have usual counts. Only refusals cause an
+     *     alert then, because they are no ordinary work
      */
-    boolean takeShareAlert(boolean usedUp, boolean logFills) {
-        boolean due = shareAlertDue || usedUp;
-        shareAlertDue = due && !logFills;
-        return due && logFills;
-    }
-
-    /** Counts a record. Returns an alert for each count that has just become unusual. */
-    List<AuditAlert> add(AuditStamp stamp, List<AuditEvent> events, long recordBytes) {
+    List<AuditAlert> add(
+            AuditStamp stamp,
+            List<AuditEvent> events,
+            long recordBytes,
+            BooleanSupplier isFirstDay) {
         bytes += recordBytes;
         long[] before = counts.clone();
         for (AuditEvent event : events) {
@@ -96,23 +82,22 @@ final class HolderUsage {
             }
         }
         List<AuditAlert> alerts = new ArrayList<>();
-        long knownDays = (window - firstWindow) / WINDOWS_PER_DAY;
         for (int kind = 0; kind < counts.length; kind++) {
             long usual = 0;
             for (int i = kind; i < peaks.length; i += KINDS.size()) {
                 usual = Math.max(usual, peaks[i]);
             }
-            boolean learns = knownDays == 0 && kind != KINDS.indexOf("refusals");
-            long limit = Math.max((learns ? FIRST_DAY_COUNT_MIN : COUNT_MIN) + 1, FACTOR * usual);
-            if (before[kind] < limit && counts[kind] >= limit) {
+            long limit = Math.max(COUNT_MIN + 1, FACTOR * usual);
+            if (before[kind] < limit
+                    && counts[kind] >= limit
+                    && (KINDS.get(kind).equals("refusals") || !isFirstDay.getAsBoolean())) {
                 String text =
-                        "%s has %d %s within ten minutes, and had at most %d %s: keelfs audit show --user '%s' --since 10m"
+                        "%s has %d %s within ten minutes, and had at most %d in the last week: keelfs audit show --user '%s' --since 10m"
                                 .formatted(
                                         stamp.who(),
                                         counts[kind],
                                         KINDS.get(kind),
                                         usual,
-                                        knownDays < DAYS - 1 ? "before" : "in the last week",
                                         stamp.who());
                 alerts.add(
                         AuditChains.alert(
@@ -136,12 +121,7 @@ final class HolderUsage {
     }
 
     AuditUsage stored() {
-        var out =
-                AuditUsage.newBuilder()
-                        .setWindow(window)
-                        .setBytes(bytes)
-                        .setFirstWindow(firstWindow)
-                        .setShareAlertDue(shareAlertDue);
+        var out = AuditUsage.newBuilder().setWindow(window).setBytes(bytes);
         for (long count : counts) {
             out.addCounts(count);
         }

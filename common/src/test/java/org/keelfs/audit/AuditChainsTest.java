@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -18,7 +17,6 @@ import org.keelfs.wire.proto.AuditProto.AuditEvent;
 import org.keelfs.wire.proto.AuditProto.AuditReadReply;
 import org.keelfs.wire.proto.AuditProto.AuditReadRequest;
 import org.keelfs.wire.proto.AuditProto.AuditSource;
-import org.keelfs.wire.proto.AuditProto.AuditUsage;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyReply;
 import org.keelfs.wire.proto.AuditProto.AuditVerifyRequest;
 
@@ -180,6 +178,7 @@ class AuditChainsTest {
     void aFloodPushesOutNoEntriesOfOthers() {
         chains.begin(LIMIT_BYTES, nowMs);
         append("user:alice", event("unlink", "main:/evidence"));
+        nowMs += DAY_MS;
         fill(20_000);
         assertTrue(storedBytes() < LIMIT_BYTES + 1_000);
         assertEquals(List.of("main:/evidence"), paths(search().setUser("alice")));
@@ -207,7 +206,7 @@ class AuditChainsTest {
     @Test
     void tenTimesTheUsualCausesAnAlert() {
         fill(1);
-        append("other", event("create", ""));
+        nowMs += DAY_MS;
         for (AuditEvent.Builder kind :
                 List.of(
                         event("read", ""),
@@ -266,60 +265,28 @@ class AuditChainsTest {
     }
 
     @Test
-    void theFirstJobsOfAHolderCauseNoAlert() {
-        for (String holder : List.of("first", "later")) {
-            for (String action : List.of("read", "open", "unlink")) {
-                append(holder, event(action, ""));
-                nowMs += WINDOW_MS;
-                append(holder, event(action, "").setRepeats(100_000));
-                assertEquals(List.of(), alerts());
-            }
-            nowMs += 30 * DAY_MS;
+    void onlyRefusalsCauseAnAlertOnTheFirstDayOfACluster() {
+        chains.begin(LIMIT_BYTES, nowMs);
+        for (String action : List.of("read", "open", "unlink")) {
+            append("host", event(action, "").setRepeats(100_000));
         }
-    }
-
-    @Test
-    void refusalsAndHugeCountsCauseAlertsOnTheFirstDay() {
-        append("host", event("open", "").setErrno(Errno.EACCES.number()).setRepeats(1_000));
-        append("host", event("read", "").setRepeats(500_000));
-        assertEquals(
-                List.of(
-                        "host has 500001 reads within ten minutes, and had at most 0 before",
-                        "host has 1001 refusals within ten minutes, and had at most 0 before"),
-                alerts());
-    }
-
-    @Test
-    void neitherAPauseNorANewLeaderMakesAHolderNew() {
-        fill(1);
-        nowMs += 30 * DAY_MS;
-        chains.begin(LIMIT_BYTES, nowMs);
-        append("host", event("unlink", "").setRepeats(1_000));
-        assertEquals(
-                List.of(
-                        "host has 1001 removals within ten minutes, and had at most 0 in the last week"),
-                alerts());
-    }
-
-    @Test
-    void aHolderOfTheLastReleaseIsNotNew() throws IOException {
-        fill(1);
-        var row = AuditUsage.parseFrom(rows.state("usage:host")).toBuilder();
-        rows.putState("usage:host", row.clearFirstWindow().build().toByteArray());
-        append("host", event("read", "").setRepeats(1_000));
-        assertEquals(1, alerts().size());
-    }
-
-    @Test
-    void theAlertAboutAShareComesOnceWhenTheLogIsHalfFull() {
-        chains.begin(LIMIT_BYTES, nowMs);
-        while (storedBytes() < LIMIT_BYTES / 2) {
-            assertEquals(List.of(), alerts());
+        while (storedBytes() < LIMIT_BYTES / 8) {
             fill(50);
         }
-        assertEquals(1, alerts().size());
-        nowMs += WINDOW_MS;
-        fill(5_000);
         assertEquals(List.of(), alerts());
+        append("host", event("open", "").setErrno(Errno.EACCES.number()).setRepeats(1_000));
+        assertEquals(1, alerts().size());
+    }
+
+    @Test
+    void neitherANewHolderNorANewLeaderGetsAFirstDay() {
+        fill(1);
+        nowMs += DAY_MS;
+        chains.begin(LIMIT_BYTES, nowMs);
+        append("thief", event("unlink", "").setRepeats(1_000));
+        assertEquals(
+                List.of(
+                        "thief has 1001 removals within ten minutes, and had at most 0 in the last week"),
+                alerts());
     }
 }
