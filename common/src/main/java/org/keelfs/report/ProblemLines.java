@@ -48,7 +48,10 @@ final class ProblemLines {
         String level =
                 find("space:90").isEmpty()
                         ? "less than 20 % of all space is free"
-                        : "less than 10 % of all space is free, and writes will fail soon";
+                        : "less than 10 % of all space is free"
+                                + (status.getUnwritable().isEmpty()
+                                        ? ", and writes will fail soon"
+                                        : "");
         String text =
                 (full ? "the cluster is full" : level)
                         + (names.isEmpty() ? "" : " (short of space: " + where + ")")
@@ -56,7 +59,9 @@ final class ProblemLines {
         join(
                 causes,
                 text,
-                full ? find("unwritable", "stuck", "space:snapshots") : find("space:snapshots"));
+                full
+                        ? find("unwritable", "replicas", "stuck", "space:snapshots")
+                        : find("space:snapshots"));
     }
 
     /** The other causes keep their lines: each needs its own remedy. */

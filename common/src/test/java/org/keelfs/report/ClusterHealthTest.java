@@ -247,12 +247,20 @@ final class ClusterHealthTest {
     }
 
     @Test
+    void theWritesThatAFullNodeHasMissedAreNoSecondProblem() {
+        node(1).setTotalBytes(100).setAlive(true).setCatchingUp(true);
+        status.setChunks(1).setUsedBytes(100).setUnwritable("no new file can be written");
+        assertEquals(1, health().attention().size());
+        assertTrue(health().summary().matches("the cluster is full .*missed writes.*"));
+    }
+
+    @Test
     void littleSpaceDoesNotExplainTooFewNodes() {
         status.setUsedBytes(95).setFreeBytes(5).setUnwritable("too few nodes");
         assertEquals(
                 List.of(
                         "too few nodes",
-                        "less than 10 % of all space is free, and writes will fail soon: add nodes or delete files"),
+                        "less than 10 % of all space is free: add nodes or delete files"),
                 health().attention());
     }
 }
