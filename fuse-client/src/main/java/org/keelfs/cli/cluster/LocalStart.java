@@ -100,7 +100,8 @@ final class LocalStart {
             }
         }
         for (String name : missing) {
-            while (MountTable.typeAt(mountPoint(name)).isEmpty()) {
+            while (MountPoint.isDead(mountPoint(name))
+                    || MountTable.typeAt(mountPoint(name)).isEmpty()) {
                 look(name);
                 startMount(name);
                 AdminConnection.pause();
@@ -254,12 +255,17 @@ final class LocalStart {
         }
         Path point = mountPoint(name);
         Path file = cluster.pid(name + ".dir");
-        if (Files.exists(file)) {
-            MountPoint.removeDead(Path.of(Files.readString(file)));
+        Path earlier = Files.exists(file) ? Path.of(Files.readString(file)) : point;
+        if (!earlier.equals(point)) {
+            MountPoint.removeDead(earlier);
         }
-        MountPoint.removeDead(point);
-        Files.createDirectories(point);
-        Files.setPosixFilePermissions(point, PosixFilePermissions.fromString("rwxr-xr-x"));
+        if (MountTable.typeAt(point).isPresent()) {
+            // The new process replaces the dead mount. Until then no write reaches the local disk.
+            MountPoint.abort(point);
+        } else {
+            Files.createDirectories(point);
+            Files.setPosixFilePermissions(point, PosixFilePermissions.fromString("rwxr-xr-x"));
+        }
         cluster.renewPorts(name, false, false);
         Files.writeString(file, point.toString());
         processes.start(name, "mount", "main", point.toString());

@@ -3,8 +3,10 @@ package org.keelfs.cli.host;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -103,12 +105,32 @@ public final class MountTable {
     public static Optional<ProcessHandle> processOf(Path mountPoint) {
         return ProcessHandle.allProcesses()
                 .filter(process -> process.pid() != ProcessHandle.current().pid())
-                .filter(process -> serves(process, mountPoint))
+                .filter(process -> serves(procOf(process), mountPoint))
                 .findFirst();
     }
 
-    private static boolean serves(ProcessHandle process, Path mountPoint) {
-        Path proc = Path.of("/proc", Long.toString(process.pid()));
+    /**
+     * Whether the process of a mount was killed, and cannot exit because a thread waits in the
+     * kernel. Only that thread still has the command line.
+     */
+    public static boolean hasZombie(Path mountPoint) {
+        return processOf(mountPoint).isEmpty()
+                && ProcessHandle.allProcesses()
+                        .map(MountTable::procOf)
+                        .filter(proc -> String.join("", arguments(proc)).isEmpty())
+                        .flatMap(
+                                proc ->
+                                        Stream.ofNullable(
+                                                proc.resolve("task").toFile().listFiles()))
+                        .flatMap(Arrays::stream)
+                        .anyMatch(thread -> serves(thread.toPath(), mountPoint));
+    }
+
+    private static Path procOf(ProcessHandle process) {
+        return Path.of("/proc", Long.toString(process.pid()));
+    }
+
+    private static boolean serves(Path proc, Path mountPoint) {
         List<String> arguments = arguments(proc);
         int main = arguments.indexOf(Launcher.MAIN_CLASS);
         if (main < 0 || arguments.size() <= main + 1 || !arguments.get(main + 1).equals("mount")) {

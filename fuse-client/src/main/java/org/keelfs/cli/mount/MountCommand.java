@@ -38,6 +38,9 @@ import picocli.CommandLine.Parameters;
 public final class MountCommand implements Callable<Integer> {
     private static final Logger LOG = LoggerFactory.getLogger(MountCommand.class);
 
+    /** The limit of Linux (path_resolution(7)). */
+    private static final int LINKS_MAX = 40;
+
     @Parameters(paramLabel = "VOLUME", description = "Name of the volume.")
     String volume = "";
 
@@ -64,7 +67,10 @@ public final class MountCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws IOException {
-        Path named = MountTable.pointAt(directory);
+        Path named = withoutLinks(directory);
+        if (MountTable.typeAt(named).isPresent() && MountTable.hasZombie(named)) {
+            MountPoint.abort(named); // Its watchdog was killed with it.
+        }
         boolean replacesDeadMount = MountPoint.isDead(named);
         Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
         MountConfig concluded = settings(mountPoint).conclude();
@@ -131,6 +137,17 @@ public final class MountCommand implements Callable<Integer> {
         settings.set("volume", volume);
         options.forEach(settings::setOption);
         return settings;
+    }
+
+    /** Follows symbolic links. Unlike {@code toRealPath}, it touches no mount at their end. */
+    private static Path withoutLinks(Path directory) throws IOException {
+        Path at = MountTable.pointAt(directory);
+        for (int i = 0;
+                i < LINKS_MAX && MountTable.typeAt(at).isEmpty() && Files.isSymbolicLink(at);
+                i++) {
+            at = MountTable.pointAt(at.resolveSibling(Files.readSymbolicLink(at)));
+        }
+        return at;
     }
 
     private Path freeMountPoint(Path mountPoint) throws IOException {

@@ -12,6 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.fuse.kernel.MountPoint;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -39,6 +40,9 @@ public final class UmountCommand implements Callable<Integer> {
         if (type.isEmpty() || !type.get().startsWith("fuse")) {
             throw new CliException(
                     ExitCode.NOT_FOUND, "nothing of Keelfs is mounted at " + directory);
+        }
+        if (MountTable.hasZombie(mountPoint)) {
+            MountPoint.abort(mountPoint);
         }
         Optional<ProcessHandle> process = MountTable.processOf(mountPoint);
         unmount(mountPoint, process.isEmpty());

@@ -72,7 +72,7 @@ public final class JnrMount extends MountLife {
                     "adapter jnr needs a host with the role root; use adapter=kernel");
         }
         JnrOperations operations = operations(fileSystem);
-        unmountDeadPredecessor();
+        MountPoint.unmountIfDead(dir());
         Thread.ofPlatform().daemon().name("fuse-jnr").start(() -> serve(operations));
         try {
             long deadline = System.nanoTime() + START_WAIT.toNanos();

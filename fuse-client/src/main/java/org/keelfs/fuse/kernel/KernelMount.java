@@ -85,7 +85,6 @@ public final class KernelMount extends MountLife {
     @Override
     public void start(FileSystem fileSystem, Inspector inspector) {
         MountOptions allowed = options.within(fileSystem.rights());
-        unmountDeadPredecessor();
         Device device = Mounting.mount(dir(), allowed);
         devices.add(device);
         onMounted();

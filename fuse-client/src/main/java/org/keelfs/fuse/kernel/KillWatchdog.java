@@ -45,8 +45,15 @@ final class KillWatchdog {
             return;
         }
         try {
+            // In a session of its own, the child outlives a kill of the process group.
             child =
-                    new ProcessBuilder("bash", "-c", SCRIPT, "keelfs-watchdog", abort.toString())
+                    new ProcessBuilder(
+                                    "setsid",
+                                    "bash",
+                                    "-c",
+                                    SCRIPT,
+                                    "keelfs-watchdog",
+                                    abort.toString())
                             .directory(Path.of("/").toFile())
                             .redirectErrorStream(true)
                             .redirectOutput(ProcessBuilder.Redirect.DISCARD)

@@ -40,6 +40,9 @@ final class Libc {
 
         int umount2(String target, int flags);
 
+        /** For open_tree(2) and move_mount(2), which glibc has only since 2.36. */
+        long syscall(long number, long fd, String path, long third, String target, long flags);
+
         int socketpair(int domain, int type, int protocol, long fds);
 
         long recvmsg(int fd, long message, int flags);

@@ -33,14 +33,6 @@ public abstract class MountLife implements FuseMount {
         this.dir = dir;
     }
 
-    /** Frees the directory of a dead mount. The adapter calls this just before it mounts. */
-    protected final void unmountDeadPredecessor() {
-        if (MountPoint.isDead(dir)) {
-            LOG.warn("the process of the earlier mount on {} has died; replacing that mount", dir);
-            Mounting.unmount(dir, true);
-        }
-    }
-
     /** From now on requests can come. */
     protected final void onMounted() {
         mounted = true;

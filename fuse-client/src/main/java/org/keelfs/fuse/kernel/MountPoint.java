@@ -88,6 +88,25 @@ public final class MountPoint {
         }
     }
 
+    /** Frees the directory of a dead mount. fusermount and libfuse cannot mount over one. */
+    public static void unmountIfDead(Path dir) {
+        if (isDead(dir)) {
+            LOG.warn("replacing the dead mount on {}", dir);
+            Mounting.unmount(dir, true);
+        }
+    }
+
+    /**
+     * Ends the connection of the FUSE mount on this directory, if there is one. The mount stays,
+     * and is dead. The caller must know that its process was killed.
+     */
+    public static void abort(Path dir) {
+        Mounted mounted = mountedOn(dir);
+        if (mounted != null && mounted.type().startsWith("fuse")) {
+            Mounting.abort(dir, mounted);
+        }
+    }
+
     private static Path real(Path dir) {
         try {
             Path real = dir.toRealPath();

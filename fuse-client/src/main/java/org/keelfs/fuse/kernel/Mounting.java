@@ -21,15 +21,65 @@ final class Mounting {
     private static final Path FUSE_CONF = Path.of("/etc/fuse.conf");
     private static final int FUSERMOUNT_WAIT_S = 30;
 
+    // From linux/mount.h and linux/fcntl.h. These calls have the same numbers on x86-64 and arm64.
+    private static final int SYS_OPEN_TREE = 428;
+    private static final int SYS_MOVE_MOUNT = 429;
+    private static final int AT_FDCWD = -100;
+    private static final int OPEN_TREE_CLONE = 1;
+    private static final int MOVE_MOUNT_F_EMPTY_PATH = 4;
+    private static final int MOVE_MOUNT_BENEATH = 0x200;
+
     private Mounting() {}
 
     static boolean isRoot() {
         return Libc.CALLS.geteuid() == 0;
     }
 
-    /** Mounts a new connection on a directory that {@link MountPoint#checked} returned. */
+    /**
+     * Mounts a new connection on a directory that {@link MountPoint#checked} returned. It replaces
+     * a dead mount there.
+     */
     static Device mount(Path dir, MountOptions options) {
-        return isRoot() ? mountAsRoot(dir, options) : mountAsUser(dir, options);
+        if (!isRoot()) {
+            MountPoint.unmountIfDead(dir);
+            return mountAsUser(dir, options);
+        }
+        boolean coversDead = MountPoint.isDead(dir);
+        Device device = mountAsRoot(dir, options);
+        if (coversDead) {
+            LOG.warn("replacing the dead mount on {}", dir);
+            removeCovered(dir);
+        }
+        return device;
+    }
+
+    /**
+     * Removes the mount under the topmost one. Programs never see the local directory meanwhile: a
+     * clone of the topmost mount goes beneath the other one. Linux before 6.5 refuses that, and
+     * shows the local directory between two system calls.
+     */
+    private static void removeCovered(Path dir) {
+        int flags = OPEN_TREE_CLONE | Libc.O_CLOEXEC;
+        int clone = (int) Libc.CALLS.syscall(SYS_OPEN_TREE, AT_FDCWD, dir.toString(), flags, "", 0);
+        if (clone < 0) {
+            LOG.warn("the dead mount stays under the new one: open_tree: {}", Libc.error());
+            return;
+        }
+        try {
+            unmountAsRoot(dir, true);
+            boolean isBeneath = attach(clone, dir, MOVE_MOUNT_BENEATH);
+            unmountAsRoot(dir, true);
+            if (!isBeneath && !attach(clone, dir, 0)) {
+                throw new MountException("cannot mount on " + dir + ": " + Libc.error());
+            }
+        } finally {
+            int _ = Libc.CALLS.close(clone);
+        }
+    }
+
+    private static boolean attach(int clone, Path dir, int flags) {
+        int all = flags | MOVE_MOUNT_F_EMPTY_PATH;
+        return Libc.CALLS.syscall(SYS_MOVE_MOUNT, clone, "", AT_FDCWD, dir.toString(), all) == 0;
     }
 
     private static Device mountAsRoot(Path dir, MountOptions options) {

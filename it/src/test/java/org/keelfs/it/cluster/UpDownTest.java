@@ -125,17 +125,32 @@ final class UpDownTest {
     }
 
     @Test
+    void noWriteReachesTheLocalDiskWhileADeadMountIsReplaced() {
+        cluster.kill9("mount2");
+        Background writer =
+                cluster.inBackground(
+                        "until echo first >../mnt2/retried; do :; done 2>/dev/null",
+                        SHELL.multipliedBy(3));
+        cluster.up();
+        writer.join(SHELL).orThrow();
+        assertEquals("first\n", cluster.shell("cat retried", SHELL).orThrow());
+        assertEquals(List.of(cluster.mount(1), cluster.mount(2)), cluster.mounted());
+    }
+
+    @Test
     void mountReplacesADeadMountButNoPausedOne() {
         String point = cluster.mount(2).toString();
         String client = cluster.config("client").toString();
         // The kernel now has the attributes of the root in its cache.
-        cluster.shell("echo kept >again; sync again; stat ../mnt2", SHELL).orThrow();
+        cluster.shell("echo kept >again; sync again; stat ../mnt2; ln -s mnt2 ../link", SHELL)
+                .orThrow();
         cluster.pause("mount2");
         Shell.Result refused = cluster.keelfs("mount", "main", point, "--config", client);
         cluster.kill9("mount2");
         assertEquals(6, refused.exitCode(), refused::toString);
 
-        Shell.Result failed = cluster.keelfs("mount", "missing", point, "--config", client);
+        String link = cluster.directory().resolve("link").toString();
+        Shell.Result failed = cluster.keelfs("mount", "missing", link, "--config", client);
         assertEquals(4, failed.exitCode(), failed::toString);
         assertTrue(cluster.mounted().contains(cluster.mount(2)), "no write reaches the local disk");
 
