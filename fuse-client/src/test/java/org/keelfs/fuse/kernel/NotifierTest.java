@@ -12,6 +12,7 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.Notify;
@@ -20,6 +21,7 @@ import org.keelfs.model.Name;
 import org.slf4j.LoggerFactory;
 
 /** Notifications to the real kernel. No reader runs, so the notifier never learns of an unmount. */
+@DisabledIfSystemProperty(named = "keelfs.without.mount", matches = "true")
 class NotifierTest {
     private static final MountOptions OPTIONS = MountOptions.of("notifier", false);
 
