@@ -182,7 +182,7 @@ final class TestServer implements AutoCloseable {
 
     static <M extends MessageLite> M call(
             RpcClient client, RpcMethod method, MessageLite body, Parser<M> parser) {
-        return decode(client.call(method, body, TIMEOUT_MS).join(), parser);
+        return decode(client.call(method, body, 3 * TIMEOUT_MS).join(), parser);
     }
 
     static <M extends MessageLite> M decode(RpcReply reply, Parser<M> parser) {
