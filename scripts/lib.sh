@@ -95,6 +95,7 @@ build_step() {
     ensure_maven
     say "$1"
     with_progress "$1" run_maven "${@:2}" >"$log" && return 0
+    [ "$?" -ne 130 ] || exit 130 # Ctrl-C
     { grep -m 30 -E '^\[(ERROR|WARNING)\]' "$log" || tail -n 5 "$log"; } >&2
     die "$1 has failed; all output is in $log"
 }
