@@ -22,7 +22,7 @@ import picocli.CommandLine.Option;
         name = "down",
         hidden = true,
         description = {
-            "What scripts/down of a checkout runs.",
+            "In a checkout, run this command as scripts/down.",
             "Saves everything, unmounts, and stops the processes of scripts/up. Returns within a minute, whatever"
                     + " is dead.",
             "Ends with 3, and the names of the files, when data could not be saved within 30 s without progress."

@@ -23,7 +23,7 @@ import picocli.CommandLine.Spec;
         name = "up",
         hidden = true,
         description = {
-            "What scripts/up of a checkout runs.",
+            "In a checkout, run this command as scripts/up.",
             "Starts metadata servers, storage nodes and mounts as processes of their own, makes the volume"
                     + " \"main\", and mounts it at DIR/mnt (with several mounts: DIR/mnt1, DIR/mnt2, ...). What"
                     + " runs already is left alone.",

@@ -182,7 +182,8 @@ final class Mounting {
                 process.destroyForcibly();
                 throw new MountException("%s did not end".formatted(String.join(" ", command)));
             }
-            if (process.exitValue() != 0) {
+            // As for root, a mount that is gone already is no failure.
+            if (process.exitValue() != 0 && MountPoint.mountedOn(dir) != null) {
                 throw said.contains("busy")
                         ? busy(dir)
                         : new MountException("cannot unmount %s: %s".formatted(dir, said.strip()));
