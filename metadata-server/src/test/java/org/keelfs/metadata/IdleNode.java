@@ -31,7 +31,7 @@ final class IdleNode implements AutoCloseable {
 
     IdleNode(TlsIdentity identity) throws IOException {
         transport = new RpcTransport(identity, RpcConfig.DEFAULT.withEventLoops(1));
-        listener = listen(0);
+        listener = listen(TestPorts.next());
     }
 
     private RpcServer listen(int port) throws IOException {

@@ -10,7 +10,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -55,11 +54,8 @@ final class JoinPortTest {
     void listen() throws IOException {
         server = new TestServer(directory);
         authority = server.authority();
-        try (var free = new ServerSocket(0);
-                var other = new ServerSocket(0)) {
-            number = free.getLocalPort();
-            server.changed.put("raft-port", Integer.toString(other.getLocalPort()));
-        }
+        number = TestPorts.next();
+        server.changed.put("raft-port", Integer.toString(TestPorts.next()));
         server.changed.put("join-port", Integer.toString(number));
         server.changed.put("alert-mail", "root@example.org");
         server.changed.put("sendmail", "/bin/true");

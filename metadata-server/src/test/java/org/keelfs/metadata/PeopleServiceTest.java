@@ -8,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.util.Collections;
 import java.util.List;
@@ -92,9 +91,7 @@ final class PeopleServiceTest {
     @BeforeEach
     void start() throws Exception {
         server = new TestServer(directory);
-        try (var free = new ServerSocket(0)) {
-            joinPort = free.getLocalPort();
-        }
+        joinPort = TestPorts.next();
         server.changed.put("join-port", Integer.toString(joinPort));
         restart("true");
     }

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import com.google.protobuf.ByteString;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.util.List;
 import org.keelfs.crypto.OneTimeSecret;
 import org.keelfs.join.JoinConnection;
@@ -59,10 +58,7 @@ final class TestPeople {
 
     /** Restarts the server with a join port, and returns the port. */
     static int openJoinPort(TestServer server) throws IOException {
-        int port;
-        try (var free = new ServerSocket(0)) {
-            port = free.getLocalPort();
-        }
+        int port = TestPorts.next();
         server.changed.put("join-port", Integer.toString(port));
         server.restart();
         return port;

@@ -92,7 +92,7 @@ final class TestServer implements AutoCloseable {
         this.directory = directory;
         authority = CertificateAuthority.create(directory.resolve("pki"));
         authority.issue("metadata1", Role.METADATA, List.of());
-        start(0);
+        start(TestPorts.next());
         assertEquals(0, createVolume("main").getErrno());
     }
 

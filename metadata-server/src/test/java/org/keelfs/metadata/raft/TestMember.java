@@ -3,9 +3,7 @@ package org.keelfs.metadata.raft;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,9 +12,9 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import org.apache.ratis.protocol.RaftPeer;
+import org.keelfs.metadata.TestPorts;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.security.pki.CertificateAuthority;
 import org.keelfs.security.tls.Role;
@@ -46,22 +44,8 @@ final class TestMember implements AutoCloseable {
                         .setName(name)
                         .setHost("127.0.0.1")
                         .setPort(1)
-                        .setRaftPort(freePort())
+                        .setRaftPort(TestPorts.next())
                         .build();
-    }
-
-    /**
-     * Below the ports that the kernel gives to connections: a stopped member gets its port back.
-     */
-    private static int freePort() {
-        while (true) {
-            int port = ThreadLocalRandom.current().nextInt(10_000, 20_000);
-            try (var _ = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
-                return port;
-            } catch (IOException e) {
-                continue;
-            }
-        }
     }
 
     RaftMember raft() {
