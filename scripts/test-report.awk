@@ -1,5 +1,5 @@
 # Turns the XML report of one JVM of scripts/test into one line for each class. A failure gets its test, its message,
-# its lines in the source, and the end of the log. A skipped test counts as failed, unless the host lacks what it needs.
+# its lines in the source, and the end of its log. A skipped test counts as failed, unless the host lacks what it needs.
 # Variables: name, status (exit code) and file (log) of the JVM; lacking (names between spaces).
 # Appends "PASSED FAILED" to the file `counts`, and one of these names for each skipped test to the file `left_out`.
 
@@ -51,9 +51,14 @@ counted && /^\tat (app\/\/)?org\.keelfs\./ && (!frames || (frames < 4 && /(Test|
     details[class] = details[class] "           " substr($0, 2) "\n"
 }
 
-# Prints the last lines that the JVM has written before JUnit's own summary.
-function print_log(   line, lines, count, at) {
-    while ((getline line <file) > 0 && line != ".") lines[++count % 15] = line
+# Prints the lines of the log before the first failure of a class, else its last lines. JUnit marks the start and the
+# end of each test there.
+function print_log(class,   line, lines, count, at) {
+    while ((getline line <file) > 0) {
+        if (line ~ / :: STARTED$/) count = 0
+        if (line ~ / :: FAILED$/ && index(line, " " class " ")) break
+        lines[++count % 15] = line
+    }
     close(file)
     printf "         log: %s\n", file
     for (at = count < 15 ? 1 : count - 14; at <= count; at++) print "         | " substr(lines[at % 15], 1, 200)
@@ -64,13 +69,13 @@ END {
         class = order[i]
         verdict = failures[class] ? "FAILED" : tests[class] ? "ok" : "none"
         printf "%-6s %-36s %4d tests %6.1f s\n%s", verdict, class, tests[class], seconds[class], details[class]
-        if (failures[class]) print_log()
+        if (failures[class]) print_log(class)
         failed += failures[class]
         passed += tests[class] - failures[class]
     }
     if (!classes || (status != 0 && !failed)) {
         printf "FAILED %s: its JVM has ended with %d%s\n", name, status, classes ? "" : " and reported no test"
-        print_log()
+        print_log("")
         failed = 1
     }
     print passed + 0, failed + 0 >>counts
