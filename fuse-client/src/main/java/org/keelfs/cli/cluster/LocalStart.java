@@ -100,8 +100,7 @@ final class LocalStart {
             }
         }
         for (String name : missing) {
-            while (MountPoint.isDead(mountPoint(name))
-                    || MountTable.typeAt(mountPoint(name)).isEmpty()) {
+            while (!MountPoint.isAlive(mountPoint(name))) {
                 look(name);
                 startMount(name);
                 AdminConnection.pause();

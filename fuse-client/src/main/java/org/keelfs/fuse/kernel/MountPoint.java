@@ -49,14 +49,18 @@ public final class MountPoint {
             return absolute;
         }
         Path real = real(absolute);
-        Mounted mounted = mountedOn(real);
+        refuseMounted(real);
+        refuseOwn(real, ownDirectories);
+        return real;
+    }
+
+    static void refuseMounted(Path dir) {
+        Mounted mounted = mountedOn(dir);
         if (mounted != null) {
             throw new MountException(
                     "%s is a mount point already (%s, type %s); unmount it first"
-                            .formatted(real, mounted.source, mounted.type));
+                            .formatted(dir, mounted.source, mounted.type));
         }
-        refuseOwn(real, ownDirectories);
-        return real;
     }
 
     /**
@@ -64,9 +68,25 @@ public final class MountPoint {
      * after kill -9 of its process. A mount that does not answer within five seconds is not dead.
      */
     public static boolean isDead(Path dir) {
+        return probe(dir) == Liveness.DEAD;
+    }
+
+    /** Whether the topmost mount on this real path is a FUSE mount that answers in five seconds. */
+    public static boolean isAlive(Path dir) {
+        return probe(dir) == Liveness.ALIVE;
+    }
+
+    private enum Liveness {
+        NOT_MOUNTED,
+        SILENT,
+        DEAD,
+        ALIVE
+    }
+
+    private static Liveness probe(Path dir) {
         Mounted mounted = mountedOn(dir);
         if (mounted == null || !mounted.type.startsWith("fuse")) {
-            return false;
+            return Liveness.NOT_MOUNTED;
         }
         // The kernel answers stat(2) from its cache, but never statfs(2). A child makes the call,
         // because it may hang.
@@ -75,8 +95,11 @@ public final class MountPoint {
         try {
             Process process = statfs.start();
             try {
-                return process.waitFor(PROBE_TIMEOUT)
-                        && DISCONNECTED.matcher(process.errorReader().readAllAsString()).find();
+                if (!process.waitFor(PROBE_TIMEOUT)) {
+                    return Liveness.SILENT;
+                }
+                String said = process.errorReader().readAllAsString();
+                return DISCONNECTED.matcher(said).find() ? Liveness.DEAD : Liveness.ALIVE;
             } finally {
                 process.destroyForcibly();
             }

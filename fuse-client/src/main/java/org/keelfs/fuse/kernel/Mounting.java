@@ -44,11 +44,17 @@ final class Mounting {
             MountPoint.unmountIfDead(dir);
             return mountAsUser(dir, options);
         }
-        boolean coversDead = MountPoint.isDead(dir);
+        if (!MountPoint.isDead(dir)) {
+            MountPoint.refuseMounted(dir);
+            return mountAsRoot(dir, options);
+        }
         Device device = mountAsRoot(dir, options);
-        if (coversDead) {
-            LOG.warn("replacing the dead mount on {}", dir);
+        LOG.warn("replacing the dead mount on {}", dir);
+        try {
             removeCovered(dir);
+        } catch (MountException e) {
+            device.close();
+            throw e;
         }
         return device;
     }
