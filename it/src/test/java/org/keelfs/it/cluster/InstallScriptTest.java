@@ -1,5 +1,6 @@
 package org.keelfs.it.cluster;
 
+import org.junit.jupiter.params.provider.ValueSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -65,8 +66,10 @@ final class InstallScriptTest {
         return Shell.bash(directory, environment, script, Duration.ofMinutes(3));
     }
 
-    @Test
-    void theArchiveIsUnpackedOnce() {
+    @ParameterizedTest
+    @ValueSource(strings = {"curl", "wget"})
+    void theArchiveIsUnpackedOnce(String tool) {
+        bash("rm bin/curl; ln -s \"$(command -v %s)\" bin".formatted(tool)).orThrow();
         String use = HOST + "ensure_jdk; $JAVA_HOME/bin/javac -version";
         assertTrue(bash(use).orThrow().startsWith("javac "));
         server.stop(0);
