@@ -169,6 +169,14 @@ final class LocalProcesses {
         }
     }
 
+    /** A signal ends this command. */
+    void onInterrupt() {
+        if (hasStarted()) {
+            System.err.println("up: interrupted; stopping what it has started");
+        }
+        abandon();
+    }
+
     /** Ends all processes that this command started. */
     synchronized void abandon() {
         abandoned = true;

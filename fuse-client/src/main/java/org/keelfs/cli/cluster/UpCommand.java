@@ -128,7 +128,7 @@ public final class UpCommand implements Callable<Integer> {
                         ? Map.of()
                         : Map.of("KEELFS_PASSWORD_FILE", password.toString());
         var processes = new LocalProcesses(cluster, environment);
-        var abandon = new Thread(processes::abandon, "abandon");
+        var abandon = new Thread(processes::onInterrupt, "abandon");
         Runtime.getRuntime().addShutdownHook(abandon);
         var running =
                 mountNeeds == null ? size : new LocalCluster.Size(size.nodes(), size.replicas(), 0);
