@@ -358,7 +358,14 @@ public final class RunningNode implements AutoCloseable {
         meters.gauge(Metric.STORE_SCRUBBED, () -> scrubber.lastEndMs() / 1e3);
         meters.gauges(
                 Metric.BUFFER_USED,
-                Meters.of(Map.of("sectors", pool::bytesInUse, "pushed", sectors.parked()::bytes)));
+                Meters.of(
+                        Map.of(
+                                "sectors",
+                                pool::bytesInUse,
+                                "pushed",
+                                sectors.parked()::bytes,
+                                "index",
+                                index::memoryBytes)));
         meters.gauges(
                 Metric.BUFFER_BUDGET,
                 Meters.of(
@@ -366,7 +373,9 @@ public final class RunningNode implements AutoCloseable {
                                 "sectors",
                                 pool::budgetBytes,
                                 "pushed",
-                                () -> ParkedBytes.BYTES_MAX)));
+                                () -> ParkedBytes.BYTES_MAX,
+                                "index",
+                                index::memoryBytesMax)));
         return meters;
     }
 

@@ -112,9 +112,7 @@ final class FragmentRebuild {
     }
 
     private void write(SectorRun run, PayloadBuffer sectors) throws InterruptedException {
-        while (!store.commit().hasRoom(sectors.length())) {
-            store.commit().awaitDurable(store.commit().appendedPosition());
-        }
+        store.awaitRoom(sectors.length());
         FsException.require(store.hasSpace(sectors.length()), Errno.ENOSPC, "no room on the disk");
         long epoch = order.getEpoch();
         RegisterReply reply =

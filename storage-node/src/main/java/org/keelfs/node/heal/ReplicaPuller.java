@@ -519,9 +519,7 @@ public final class ReplicaPuller implements AutoCloseable {
                     }
                 }
             }
-            while (!store.commit().hasRoom(length)) {
-                store.commit().awaitDurable(store.commit().appendedPosition());
-            }
+            store.awaitRoom(length);
             if (!store.hasSpace(length)) {
                 throw new FsException(Errno.ENOSPC, "no room on the disk");
             }

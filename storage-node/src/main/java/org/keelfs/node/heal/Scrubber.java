@@ -35,6 +35,9 @@ public final class Scrubber implements AutoCloseable {
     /** Sectors read at a time. */
     private static final int SECTORS_MAX = 64;
 
+    /** Sectors that are looked up at a time. The index keeps no pages for so long a range. */
+    private static final int LISTED_SECTORS = 4 * RunWords.PAGE_SECTORS;
+
     /** Chunks listed at a time. */
     private static final int PAGE = 4_096;
 
@@ -177,7 +180,7 @@ public final class Scrubber implements AutoCloseable {
      *
      * @throws BudgetExceededException when there is no memory, or no file can be opened now
      */
-    void scrubNow(ChunkId chunk) throws InterruptedException {
+    public void scrubNow(ChunkId chunk) throws InterruptedException {
         long _ = scrub(chunk, new BitSet(), this::check);
     }
 
@@ -212,20 +215,23 @@ public final class Scrubber implements AutoCloseable {
 
     private long scrub(ChunkId chunk, BitSet skipped, RunCheck check) throws InterruptedException {
         long found = 0;
-        int from = skipped.nextClearBit(0);
-        while (from < CHUNK_SECTORS_MAX) {
-            long[] words = locations(chunk, SectorRun.between(from, CHUNK_SECTORS_MAX));
-            if (words.length == 0) {
-                break;
+        for (int from = skipped.nextClearBit(0);
+                from < CHUNK_SECTORS_MAX;
+                from = skipped.nextClearBit(from + LISTED_SECTORS)) {
+            long[] words = locations(chunk, new SectorRun(from, LISTED_SECTORS));
+            for (int i = 0; i < words.length / RunWords.WORDS; i++) {
+                int end = RunWords.hasBytes(words, i) ? RunWords.end(words, i) : 0;
+                for (int at = skipped.nextClearBit(RunWords.first(words, i));
+                        at < end;
+                        at = skipped.nextClearBit(at + SECTORS_MAX)) {
+                    found +=
+                            check.of(
+                                    chunk,
+                                    at,
+                                    Math.min(SECTORS_MAX, end - at),
+                                    RunWords.locationOf(words, i, at));
+                }
             }
-            int first = RunWords.first(words, 0);
-            int count = Math.min(SECTORS_MAX, RunWords.count(words, 0));
-            if (!RunWords.isHole(words, 0) && !RunWords.isDamaged(words, 0)) {
-                found += check.of(chunk, first, count, RunWords.location(words, 0));
-            }
-            from =
-                    skipped.nextClearBit(
-                            first + (RunWords.isHole(words, 0) ? RunWords.count(words, 0) : count));
         }
         return found;
     }

@@ -1,8 +1,12 @@
 package org.keelfs.node.index;
 
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.TreeMap;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.model.SectorRun;
 import org.keelfs.node.store.LiveBytes;
 import org.keelfs.node.store.LogRecord;
 import org.keelfs.node.store.RunWords;
@@ -16,8 +20,8 @@ import org.keelfs.register.ReplicaState;
  * <pre>
  * 1 version 3 | 1 status | 8 promised | 8 sealed | 16 digest | 8 position
  * 8 family | 8 unmerged at
- * 4 runs | 40 each
- * 4 staged parts | each: 8 epoch, 4 runs, 40 each; later parts of an epoch replace earlier ones
+ * the runs in place, as PagedRuns
+ * 4 staged parts | each: 8 epoch, its PagedRuns
  * only if a tombstone names a pack: 8 pack | 16 hash of its label
  * </pre>
  */
@@ -25,7 +29,10 @@ final class ChunkEntry {
     private static final byte VERSION = 3;
     private static final int WORDS = RunWords.WORDS;
 
-    /** Bytes of an entry besides its words: 330 were measured, and the collector needs room. */
+    /** The sectors of any chunk. */
+    static final SectorRun ALL = new SectorRun(0, Integer.MAX_VALUE);
+
+    /** Bytes of an entry besides its words: about 400 are used, and the collector needs room. */
     private static final int OVERHEAD_BYTES = 512;
 
     final long chunk;
@@ -40,7 +47,8 @@ final class ChunkEntry {
     /** Position of the last record that changed promise, seal or status. */
     long sealPosition;
 
-    final RunMap runs;
+    final PagedRuns runs;
+    private final IndexFile file;
 
     /**
      * The family of a chunk.
@@ -52,7 +60,10 @@ final class ChunkEntry {
     private Lineage lineage;
 
     /** Runs of STAGE records, by the epoch of their INSTALL. */
-    private final TreeMap<Long, RunMap> staged = new TreeMap<>();
+    private final TreeMap<Long, PagedRuns> staged = new TreeMap<>();
+
+    /** The deletions of the pages of staged runs that were dropped. */
+    private final ArrayList<IndexFile.EntryUpdate> droppedPages = new ArrayList<>();
 
     /** Whether the entry changed since it was last written to the table on disk. */
     boolean dirty;
@@ -63,13 +74,10 @@ final class ChunkEntry {
     /** Bytes that the stripe counts for this entry. */
     long countedBytes;
 
-    ChunkEntry(long chunk) {
-        this(chunk, new RunMap());
-    }
-
-    private ChunkEntry(long chunk, RunMap runs) {
+    ChunkEntry(IndexFile file, long chunk) {
+        this.file = file;
         this.chunk = chunk;
-        this.runs = runs;
+        this.runs = new PagedRuns(file, chunk, 0);
         this.lineage = new Lineage(chunk, 0);
     }
 
@@ -95,7 +103,7 @@ final class ChunkEntry {
         return switch (record.kind()) {
             case TOMBSTONE, PACKED, DROP -> chunk;
             case SHARE -> told;
-            default -> told != 0 && runs.count() == 0 && staged.isEmpty() ? told : family();
+            default -> told != 0 && runs.isEmpty() && staged.isEmpty() ? told : family();
         };
     }
 
@@ -136,7 +144,7 @@ final class ChunkEntry {
             }
             case STAGE -> {
                 enter(record, live);
-                var fixes = staged.computeIfAbsent(record.epoch(), _ -> new RunMap());
+                var fixes = staging(record.epoch());
                 for (int i = 0; i < record.runCount(); i++) {
                     fixes.put(record.runs(), i, live);
                 }
@@ -215,7 +223,7 @@ final class ChunkEntry {
     private void install(LogRecord record, LiveBytes live) {
         var fixes = staged.get(record.state().sealed());
         if (fixes != null) {
-            putAll(fixes.words(), fixes.count(), live);
+            fixes.forEachPage(RunWords.ALL_PAGES, page -> putAll(page.words(), page.count(), live));
         }
         putAll(record.runs(), record.runCount(), live);
         dropStaged(Long.MAX_VALUE, live);
@@ -225,13 +233,16 @@ final class ChunkEntry {
     private void dropStaged(long belowEpoch, LiveBytes live) {
         if (!staged.isEmpty()) {
             var dropped = staged.headMap(belowEpoch);
-            dropped.values().forEach(fixes -> fixes.clear(live));
+            for (PagedRuns fixes : dropped.values()) {
+                fixes.clear(live);
+                fixes.takeChanges(droppedPages);
+            }
             dropped.clear();
         }
     }
 
-    /** Applies a MOVE of the family. Returns whether the chunk had some of its sectors. */
-    boolean relocate(LogRecord move, LiveBytes live) {
+    /** Applies a MOVE of the family. */
+    void relocate(LogRecord move, LiveBytes live) {
         boolean moved = false;
         for (int i = 0; i < move.runCount(); i++) {
             moved |= runs.relocate(move.runs(), i, move.source(i), live);
@@ -243,46 +254,72 @@ final class ChunkEntry {
             position = Math.max(position, move.position());
             dirty = true;
         }
-        return moved;
     }
 
-    /** The runs that are staged for an INSTALL in this epoch. */
-    RunMap staged(long epoch) {
-        return staged.getOrDefault(epoch, new RunMap());
+    /** The runs that are staged for an INSTALL in this epoch, as words. */
+    long[] staged(long epoch) {
+        PagedRuns fixes = staged.get(epoch);
+        return fixes == null ? new long[0] : fixes.within(ALL);
     }
 
-    /** Runs, in place and staged, whose bytes are in this segment, as words. */
-    long[] runsIn(int segment) {
+    private PagedRuns staging(long epoch) {
+        return staged.computeIfAbsent(epoch, _ -> new PagedRuns(file, chunk, epoch));
+    }
+
+    private void forEachMap(Consumer<PagedRuns> action) {
+        action.accept(runs);
+        staged.values().forEach(action);
+    }
+
+    /**
+     * Runs, in place and staged, whose bytes are in this segment: at least those of these pages.
+     */
+    long[] runsIn(int segment, long pages) {
         var out = new WordList();
-        out.addOf(runs.words(), runs.count(), segment);
-        for (var fixes : staged.values()) {
-            out.addOf(fixes.words(), fixes.count(), segment);
-        }
+        forEachMap(
+                map ->
+                        map.forEachPage(
+                                pages, page -> out.addOf(page.words(), page.count(), segment)));
         return out.words();
     }
 
     /** Counts every live sector of a loaded table. */
     void countLive(LiveBytes live) {
-        runs.countLive(live);
-        staged.values().forEach(fixes -> fixes.countLive(live));
+        forEachMap(map -> map.forEachPage(RunWords.ALL_PAGES, page -> page.countLive(1, live)));
     }
 
-    byte[] encode(ReplicaState known) {
-        int size = 1 + 1 + 8 + 8 + 16 + 8 + 16 + 4 + runs.count() * WORDS * Long.BYTES + 4;
+    /** See {@link PagedRuns#unload}. */
+    void unloadPages() {
+        forEachMap(PagedRuns::unload);
+    }
+
+    /** The entry and its changed pages, for one batch. The entry is clean afterwards. */
+    List<IndexFile.EntryUpdate> takeChanges() {
+        var changes = new ArrayList<>(droppedPages);
+        droppedPages.clear();
+        droppedPages.trimToSize();
+        forEachMap(map -> map.takeChanges(changes));
+        changes.add(new IndexFile.EntryUpdate(chunk, state == null ? null : encode(state)));
+        dirty = false;
+        return changes;
+    }
+
+    private byte[] encode(ReplicaState known) {
+        int size = 1 + 1 + 8 + 8 + 16 + 8 + 16 + runs.encodedBytes() + 4;
         for (var fixes : staged.values()) {
-            size += 12 + fixes.count() * WORDS * Long.BYTES;
+            size += 8 + fixes.encodedBytes();
         }
         var out = ByteBuffer.allocate(size + (pack == null ? 0 : 3 * Long.BYTES));
         out.put(VERSION).put((byte) known.status().ordinal());
         out.putLong(known.promised()).putLong(known.sealed());
         out.putLong(known.digest().high()).putLong(known.digest().low());
         out.putLong(position).putLong(family()).putLong(unmergedAt());
-        putWords(out, runs.words(), runs.count());
+        runs.encode(out);
         out.putInt(staged.size());
         staged.forEach(
                 (epoch, fixes) -> {
                     out.putLong(epoch);
-                    putWords(out, fixes.words(), fixes.count());
+                    fixes.encode(out);
                 });
         if (pack != null) {
             out.putLong(pack.pack()).putLong(pack.label().high()).putLong(pack.label().low());
@@ -290,7 +327,7 @@ final class ChunkEntry {
         return out.array();
     }
 
-    static ChunkEntry decode(long chunk, byte[] bytes) {
+    static ChunkEntry decode(IndexFile file, long chunk, byte[] bytes) {
         var in = ByteBuffer.wrap(bytes);
         if (in.get() != VERSION) {
             throw new IllegalStateException("index entry of another version of Keelfs");
@@ -301,36 +338,19 @@ final class ChunkEntry {
                         status, in.getLong(), in.getLong(), new Digest(in.getLong(), in.getLong()));
         long position = in.getLong();
         var lineage = new Lineage(in.getLong(), in.getLong());
-        long[] words = getWords(in);
-        var entry = new ChunkEntry(chunk, new RunMap(words, words.length / WORDS));
+        var entry = new ChunkEntry(file, chunk);
+        entry.runs.decode(in);
         entry.state = state;
         entry.position = position;
         entry.lineage = lineage;
         int parts = in.getInt();
         for (int i = 0; i < parts; i++) {
-            long epoch = in.getLong();
-            long[] part = getWords(in);
-            var fixes = entry.staged.computeIfAbsent(epoch, _ -> new RunMap());
-            for (int j = 0; j < part.length / WORDS; j++) {
-                fixes.put(part, j, (_, _) -> {}); // countLive counts them
-            }
+            entry.staging(in.getLong()).decode(in);
         }
+        entry.forEachMap(map -> entry.dirty |= map.hasDirtyPages());
         if (in.hasRemaining()) {
             entry.pack = new PackName(in.getLong(), new Digest(in.getLong(), in.getLong()));
         }
         return entry;
-    }
-
-    private static void putWords(ByteBuffer out, long[] words, int count) {
-        out.putInt(count);
-        out.asLongBuffer().put(words, 0, count * WORDS);
-        out.position(out.position() + count * WORDS * Long.BYTES);
-    }
-
-    private static long[] getWords(ByteBuffer in) {
-        long[] words = new long[in.getInt() * WORDS];
-        in.asLongBuffer().get(words);
-        in.position(in.position() + words.length * Long.BYTES);
-        return words;
     }
 }

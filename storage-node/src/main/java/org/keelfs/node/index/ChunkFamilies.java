@@ -1,7 +1,6 @@
 package org.keelfs.node.index;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -215,18 +214,16 @@ public final class ChunkFamilies implements FamilyIndex {
         var stripe = index.stripe(chunk);
         synchronized (stripe) {
             var entry = stripe.peek(chunk);
-            return Arrays.copyOf(
-                    entry.runs.words(),
-                    entry.family() == family ? entry.runs.count() * RunWords.WORDS : 0);
+            return entry.family() == family ? entry.runs.within(WHOLE) : new long[0];
         }
     }
 
     @Override
-    public long[] runsIn(long family, long chunk, int segment) {
+    public long[] runsIn(long family, long chunk, int segment, long pages) {
         var stripe = index.stripe(chunk);
         synchronized (stripe) {
             var entry = stripe.entry(chunk);
-            return entry.family() == family ? entry.runsIn(segment) : new long[0];
+            return entry.family() == family ? entry.runsIn(segment, pages) : new long[0];
         }
     }
 
@@ -238,8 +235,9 @@ public final class ChunkFamilies implements FamilyIndex {
         var stripe = index.stripe(chunk);
         synchronized (stripe) {
             var entry = stripe.entry(chunk);
-            if (entry.family() == move.family() && entry.relocate(move, index.live())) {
-                stripe.onChanged(entry, index.durable());
+            if (entry.family() == move.family()) {
+                entry.relocate(move, index.live());
+                stripe.onUsed(entry);
             }
         }
     }
@@ -287,6 +285,7 @@ public final class ChunkFamilies implements FamilyIndex {
             if (entry.unmergedAt() == 0) {
                 unmerged.remove(chunk);
             }
+            stripe.onUsed(entry);
         }
     }
 }

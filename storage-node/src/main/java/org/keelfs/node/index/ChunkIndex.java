@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongConsumer;
 import java.util.stream.LongStream;
@@ -58,7 +59,11 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     /** Chunks of one step of a walk through all of them. */
     private static final int PAGE = 4_096;
 
+    /** The runs of a longer record count for the budget until it is durable. */
+    private static final int UNCOUNTED_RUNS_MAX = 256;
+
     private final IndexFile file;
+    private final IndexBudget budget;
     private final ChunkStripe[] stripes = new ChunkStripe[STRIPES];
     private final ChunkFamilies families = new ChunkFamilies(this);
     private final LongAdder chunkCount = new LongAdder();
@@ -84,13 +89,14 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     /**
      * Opens the table.
      *
-     * @param memoryBytesMax limit for chunks in memory
+     * @param memoryBytesMax the heap that the index may take; see {@link #hasRoom}
      * @param cacheBytes block cache of RocksDB
      */
     public ChunkIndex(Path directory, long memoryBytesMax, long cacheBytes) throws IOException {
         this.file = new IndexFile(directory, cacheBytes);
+        this.budget = new IndexBudget(memoryBytesMax, STRIPES);
         for (int i = 0; i < STRIPES; i++) {
-            stripes[i] = new ChunkStripe(file, memoryBytesMax / STRIPES);
+            stripes[i] = new ChunkStripe(file, budget, this::durable);
         }
         this.floor = file.floor();
     }
@@ -107,7 +113,10 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         this.live = live;
         file.forEach(
                 (bytes, chunk) -> {
-                    var entry = ChunkEntry.decode(chunk, bytes);
+                    var entry = ChunkEntry.decode(file, chunk, bytes);
+                    if (entry.dirty) {
+                        file.write(entry.takeChanges()); // A long map of format 8.
+                    }
                     entry.countLive(live);
                     families.onLoaded(entry);
                     noteDamage(entry);
@@ -208,6 +217,11 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         var entry = stripe.enter(record.chunk());
         record.setFamily(entry.familyAfter(record, family));
         long position = commit().appendRetained(record, values);
+        if (record.runCount() > UNCOUNTED_RUNS_MAX) {
+            long bytes = (long) record.runs().length * Long.BYTES;
+            budget.add(bytes);
+            commit().afterCommit(position, () -> budget.add(-bytes));
+        }
         apply(stripe, entry, record);
         return position;
     }
@@ -257,7 +271,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         if (before != isReplica(entry)) {
             chunkCount.add(before ? -1 : 1);
         }
-        stripe.onChanged(entry, durable());
+        stripe.onUsed(entry);
     }
 
     private static boolean isReplica(ChunkEntry entry) {
@@ -312,19 +326,13 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public List<StampRun> stamps(ChunkId chunk, SectorRun range) {
-        return stamps(entry(chunk).runs, range);
+        return stamps(locations(chunk, range));
     }
 
-    private static List<StampRun> stamps(RunMap runs, SectorRun range) {
+    private static List<StampRun> stamps(long[] words) {
         var stamps = new ArrayList<StampRun>();
-        long[] words = runs.words();
-        for (int i = runs.indexFrom(range.first()); i < runs.count(); i++) {
-            int first = Math.max(range.first(), RunWords.first(words, i));
-            int end = Math.min(range.end(), RunWords.end(words, i));
-            if (first >= end) {
-                break;
-            }
-            addStamp(stamps, first, end, words, i);
+        for (int i = 0; i < words.length / RunWords.WORDS; i++) {
+            addStamp(stamps, RunWords.first(words, i), RunWords.end(words, i), words, i);
         }
         return stamps;
     }
@@ -348,7 +356,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public List<StampRun> staged(ChunkId chunk, long epoch) {
-        return stamps(entry(chunk).staged(epoch), new SectorRun(0, Integer.MAX_VALUE));
+        return stamps(entry(chunk).staged(epoch));
     }
 
     @Override
@@ -363,26 +371,16 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     @Override
     public boolean damaged(ChunkId chunk, SectorRun range) {
-        var runs = entry(chunk).runs;
-        for (int i = runs.indexFrom(range.first());
-                i < runs.count() && RunWords.first(runs.words(), i) < range.end();
-                i++) {
-            if (RunWords.isDamaged(runs.words(), i)) {
-                return true;
-            }
-        }
-        return false;
+        return !damagedRuns(chunk, range).isEmpty();
     }
 
     @Override
     public long position(ChunkId chunk, SectorRun range) {
         long position = 0;
-        var runs = entry(chunk).runs;
-        for (int i = runs.indexFrom(range.first());
-                i < runs.count() && RunWords.first(runs.words(), i) < range.end();
-                i++) {
+        long[] words = locations(chunk, range);
+        for (int i = 0; i < words.length / RunWords.WORDS; i++) {
             // The log becomes durable in whole records. So one durable byte of a record is enough.
-            position = Math.max(position, RunWords.location(runs.words(), i) + 1);
+            position = Math.max(position, RunWords.location(words, i) + 1);
         }
         return position;
     }
@@ -398,22 +396,18 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
      * Runs of a range with their locations, cut to the range. The caller holds the chunk's lock.
      */
     public long[] locations(ChunkId chunk, SectorRun range) {
-        var list = new WordList();
-        var runs = entry(chunk).runs;
-        long[] words = runs.words();
-        for (int i = runs.indexFrom(range.first()); i < runs.count(); i++) {
-            int first = Math.max(range.first(), RunWords.first(words, i));
-            int end = Math.min(range.end(), RunWords.end(words, i));
-            if (first >= end) {
-                break;
-            }
-            list.add(words, i, first, end);
-        }
-        return list.words();
+        var stripe = stripe(chunk.value());
+        var entry = stripe.entry(chunk.value());
+        long[] words = entry.runs.within(range);
+        stripe.onUsed(entry);
+        return words;
     }
 
     /** Sectors of a range whose bytes are lost here. The caller holds the chunk's lock. */
     public List<SectorRun> damagedRuns(ChunkId chunk, SectorRun range) {
+        if (entry(chunk).runs.damagedSectors() == 0) {
+            return List.of();
+        }
         var damaged = new ArrayList<SectorRun>();
         long[] words = locations(chunk, range);
         for (int i = 0; i < words.length / RunWords.WORDS; i++) {
@@ -431,12 +425,13 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
             var entry = stripe.entry(chunk);
             int before = entry.runs.damagedSectors();
             if (!entry.runs.markDamaged(first, sectorCount, location, live)) {
+                stripe.onUsed(entry);
                 return false;
             }
             entry.dirty = true;
             damagedSectors.add(entry.runs.damagedSectors() - before);
             unreadableChunks.add(chunk);
-            stripe.onChanged(entry, durable());
+            stripe.onUsed(entry);
             return true;
         }
     }
@@ -500,6 +495,36 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     // ---- memory ----
 
+    /**
+     * Whether the index is within its budget. Otherwise a request must {@link #awaitRoom} first.
+     */
+    public boolean hasRoom() {
+        return budget.hasRoom();
+    }
+
+    @Override
+    public void awaitRoom() throws InterruptedException {
+        while (!budget.hasRoom()) {
+            commit().awaitDurable(commit().appendedPosition());
+            for (var stripe : stripes) {
+                stripe.trim();
+            }
+            if (!budget.hasRoom()) {
+                TimeUnit.MILLISECONDS.sleep(1); // A checkpoint is writing the entries.
+            }
+        }
+    }
+
+    /** Heap that the index takes now, bytes. */
+    public long memoryBytes() {
+        return budget.bytes();
+    }
+
+    /** The limit of {@link #memoryBytes}. Each running operation may exceed it by one chunk. */
+    public long memoryBytesMax() {
+        return budget.limit();
+    }
+
     ChunkStripe stripe(long chunk) {
         return stripes[stripeNumber(chunk)];
     }
@@ -519,7 +544,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
     }
 
     /** During recovery all replayed records are durable. */
-    long durable() {
+    private long durable() {
         var ready = commit;
         return ready == null ? Long.MAX_VALUE : ready.durablePosition();
     }
@@ -547,7 +572,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
         if (!flush.changes().isEmpty()) {
             commit().awaitDurable(flush.position());
             file.write(flush.changes());
-            stripe.endFlush(flush, durable());
+            stripe.endFlush(flush);
         }
     }
 

@@ -4,30 +4,34 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.function.LongConsumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 
 /**
- * The chunks of one stripe that are in memory, least recently used first, within a limit of bytes.
- * Callers hold the stripe's monitor.
+ * The chunks of one stripe that are in memory, least recently used first, within the {@link
+ * IndexBudget}. Callers hold the stripe's monitor.
  */
 final class ChunkStripe {
-    /**
-     * Entries that one change tries to evict. Only changed entries that are not durable yet have to
-     * stay.
-     */
+    /** Entries that have to stay, after which one change gives up its eviction. */
     private static final int EVICTION_LOOK_MAX = 4;
 
     private final IndexFile file;
-    private final long bytesMax;
+    private final IndexBudget budget;
+    private final LongSupplier durable;
     private final LinkedHashMap<Long, ChunkEntry> entries = new LinkedHashMap<>(16, 0.75f, true);
     private long bytes;
 
     /** The chunk that the table did not have at the last look. A first write looks three times. */
     private long absent = -1;
 
-    ChunkStripe(IndexFile file, long bytesMax) {
+    /**
+     * @param durable the position up to which the log is durable
+     */
+    ChunkStripe(IndexFile file, IndexBudget budget, LongSupplier durable) {
         this.file = file;
-        this.bytesMax = bytesMax;
+        this.budget = budget;
+        this.durable = durable;
     }
 
     /** The entry for reading. For an unknown chunk it is empty and not stored. */
@@ -37,7 +41,7 @@ final class ChunkStripe {
             entry = chunk == absent ? null : file.load(chunk);
             if (entry == null) {
                 absent = chunk;
-                return new ChunkEntry(chunk);
+                return new ChunkEntry(file, chunk);
             }
             keep(entry);
         }
@@ -48,10 +52,10 @@ final class ChunkStripe {
     ChunkEntry peek(long chunk) {
         var entry = entries.get(chunk);
         entry = entry == null ? file.load(chunk) : entry;
-        return entry == null ? new ChunkEntry(chunk) : entry;
+        return entry == null ? new ChunkEntry(file, chunk) : entry;
     }
 
-    /** The entry for a change. Call {@link #onChanged} afterwards. */
+    /** The entry for a change. Call {@link #onUsed} afterwards. */
     ChunkEntry enter(long chunk) {
         var entry = entry(chunk);
         if (!entries.containsKey(chunk)) {
@@ -64,50 +68,66 @@ final class ChunkStripe {
         absent = -1;
         entries.put(entry.chunk, entry);
         recount(entry);
-        // Unchanged entries can be evicted at any time.
-        evict(0);
+        evict(entry, EVICTION_LOOK_MAX);
     }
 
-    /** Counts the new size of an entry. The log is durable up to this position. */
-    void onChanged(ChunkEntry entry, long durable) {
-        recount(entry);
-        evict(durable);
+    /** Counts the new size of an entry that has changed, or may have loaded pages. */
+    void onUsed(ChunkEntry entry) {
+        if (entry.countedBytes != 0) {
+            recount(entry);
+            evict(entry, EVICTION_LOOK_MAX);
+        }
     }
 
     private void recount(ChunkEntry entry) {
-        long now = entry.bytes();
+        count(entry, entry.bytes());
+    }
+
+    private void count(ChunkEntry entry, long now) {
         bytes += now - entry.countedBytes;
+        budget.add(now - entry.countedBytes);
         entry.countedBytes = now;
     }
 
-    /**
-     * Evicts some of the oldest entries while the stripe is above its limit, but never the entry in
-     * use.
-     */
-    private void evict(long durable) {
-        if (bytes <= bytesMax) {
+    /** Evicts as far as the budget wants. The caller uses no entry. Takes the monitor itself. */
+    synchronized void trim() {
+        evict(null, Integer.MAX_VALUE);
+    }
+
+    /** Evicts the oldest entries. The entry in use stays, and gives up its pages last. */
+    private void evict(@Nullable ChunkEntry inUse, int stayingMax) {
+        if (!budget.wantsEviction(bytes)) {
             return;
         }
         var oldest = entries.values().iterator();
-        for (int i = 0; i < EVICTION_LOOK_MAX && entries.size() > 1; i++) {
+        for (int staying = 0;
+                staying < stayingMax && oldest.hasNext() && budget.wantsEviction(bytes); ) {
             var entry = oldest.next();
-            if (!oldest.hasNext()) {
-                return;
+            if (!entry.equals(inUse) && writeBack(entry)) {
+                count(entry, 0);
+                oldest.remove();
+            } else {
+                staying++;
             }
-            if (entry.flushing || (entry.dirty && entry.position > durable)) {
-                continue;
-            }
-            if (entry.dirty) {
-                file.write(List.of(change(entry)));
-            }
-            bytes -= entry.countedBytes;
-            oldest.remove();
+        }
+        if (inUse != null && !inUse.flushing && budget.wantsEviction(inUse.countedBytes)) {
+            var _ = writeBack(inUse);
+            inUse.unloadPages();
+            recount(inUse);
         }
     }
 
-    private static IndexFile.EntryUpdate change(ChunkEntry entry) {
-        var state = entry.state;
-        return new IndexFile.EntryUpdate(entry.chunk, state == null ? null : entry.encode(state));
+    /**
+     * Returns whether the table has the entry now. The table never gets ahead of the durable log.
+     */
+    private boolean writeBack(ChunkEntry entry) {
+        if (entry.flushing || (entry.dirty && entry.position > durable.getAsLong())) {
+            return false;
+        }
+        if (entry.dirty) {
+            file.write(entry.takeChanges());
+        }
+        return true;
     }
 
     /**
@@ -126,9 +146,9 @@ final class ChunkStripe {
         synchronized (this) {
             for (var entry : entries.values()) {
                 if (entry.dirty) {
-                    changes.add(change(entry));
+                    changes.addAll(entry.takeChanges());
                     flushed.add(entry);
-                    entry.dirty = false;
+
                     entry.flushing = true;
                     position = Math.max(position, entry.position);
                 }
@@ -138,20 +158,16 @@ final class ChunkStripe {
     }
 
     /** The changes are on disk. Takes the monitor itself. */
-    synchronized void endFlush(Flush flush, long durable) {
+    synchronized void endFlush(Flush flush) {
         for (var entry : flush.entries()) {
             entry.flushing = false;
             if (entry.state == null && !entry.dirty) {
                 // The chunk is deleted in the table too, so its entry can go.
                 entries.remove(entry.chunk);
-                bytes -= entry.countedBytes;
+                count(entry, 0);
             }
         }
-        int before;
-        do {
-            before = entries.size();
-            evict(durable);
-        } while (bytes > bytesMax && entries.size() < before);
+        trim();
     }
 
     /** Passes on the chunks whose last change may not be in the table. Takes the monitor itself. */

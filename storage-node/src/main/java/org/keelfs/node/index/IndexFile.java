@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.function.ObjLongConsumer;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
 import org.rocksdb.BlockBasedTableConfig;
 import org.rocksdb.BloomFilter;
 import org.rocksdb.CompressionType;
@@ -21,10 +22,10 @@ import org.rocksdb.WriteBatch;
 import org.rocksdb.WriteOptions;
 
 /**
- * The table on disk: {@link ChunkEntry} by chunk number, and the position at which the log
- * continues it. The table has no write-ahead log, because the sector log serves as one. Memory
- * tables reach the disk in the order of writing. The checkpoint is written last, so it never stands
- * there without its entries. Any thread.
+ * The table on disk: {@link ChunkEntry} by chunk number, the pages of {@link PagedRuns}, and the
+ * position at which the log continues it. The table has no write-ahead log, because the sector log
+ * serves as one. Memory tables reach the disk in the order of writing. The checkpoint is written
+ * last, so it never stands there without its entries. Any thread.
  */
 final class IndexFile implements AutoCloseable {
     /** Changes between two flushes: some thousand entries. */
@@ -36,6 +37,7 @@ final class IndexFile implements AutoCloseable {
     private static final byte[] CHECKPOINT_KEY = {'m', 'c'};
     private static final byte[] FLOOR_KEY = {'m', 'f'};
     private static final byte CHUNK_PREFIX = 'c';
+    private static final byte PAGE_PREFIX = 'p';
 
     private final LRUCache cache;
     private final BloomFilter bloom;
@@ -80,23 +82,46 @@ final class IndexFile implements AutoCloseable {
     @Nullable ChunkEntry load(long chunk) {
         try {
             byte[] bytes = db.get(key(chunk));
-            return bytes == null ? null : ChunkEntry.decode(chunk, bytes);
+            return bytes == null ? null : ChunkEntry.decode(this, chunk, bytes);
         } catch (RocksDBException e) {
             throw failed(e);
         }
     }
 
-    /** A change to one chunk: its encoded entry, or null when the chunk is deleted. */
-    record EntryUpdate(long chunk, byte @Nullable [] entry) {}
+    /** A page that the chunk's entry names. */
+    RunMap loadPage(long chunk, long epoch, int page) {
+        try {
+            byte[] bytes = db.get(pageKey(chunk, epoch, page));
+            Invariant.check(bytes != null, "the index has page %d of chunk %d", page, chunk);
+            return RunMap.decode(ByteBuffer.wrap(bytes));
+        } catch (RocksDBException e) {
+            throw failed(e);
+        }
+    }
+
+    /** A change to an entry or a page. The value is null for a deletion. */
+    record EntryUpdate(byte[] key, byte @Nullable [] value) {
+        EntryUpdate(long chunk, byte @Nullable [] entry) {
+            this(IndexFile.key(chunk), entry);
+        }
+
+        static EntryUpdate ofPage(long chunk, long epoch, int page, @Nullable RunMap runs) {
+            return new EntryUpdate(
+                    pageKey(chunk, epoch, page),
+                    runs == null
+                            ? null
+                            : runs.encode(ByteBuffer.allocate(runs.encodedBytes())).array());
+        }
+    }
 
     void write(List<EntryUpdate> changes) {
         try (var batch = new WriteBatch()) {
             for (var change : changes) {
-                byte[] entry = change.entry();
+                byte[] entry = change.value();
                 if (entry == null) {
-                    batch.delete(key(change.chunk()));
+                    batch.delete(change.key());
                 } else {
-                    batch.put(key(change.chunk()), entry);
+                    batch.put(change.key(), entry);
                 }
             }
             db.write(noLog, batch);
@@ -170,6 +195,15 @@ final class IndexFile implements AutoCloseable {
 
     private static byte[] key(long chunk) {
         return ByteBuffer.allocate(9).put(CHUNK_PREFIX).putLong(chunk).array();
+    }
+
+    private static byte[] pageKey(long chunk, long epoch, int page) {
+        return ByteBuffer.allocate(18)
+                .put(PAGE_PREFIX)
+                .putLong(chunk)
+                .putLong(epoch)
+                .put((byte) page)
+                .array();
     }
 
     private static IllegalStateException failed(RocksDBException e) {

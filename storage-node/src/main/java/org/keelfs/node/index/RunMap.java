@@ -1,5 +1,6 @@
 package org.keelfs.node.index;
 
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.Payload;
@@ -7,29 +8,31 @@ import org.keelfs.node.store.LiveBytes;
 import org.keelfs.node.store.RunWords;
 
 /**
- * The versions and locations of one chunk's sectors: disjoint runs in ascending order, as {@link
- * RunWords}. A run that continues its neighbour is merged with it. Guarded by the lock of the
- * chunk's stripe.
+ * The versions and locations of the sectors of one chunk or page: disjoint runs in ascending order,
+ * as {@link RunWords}. A run that continues its neighbour is merged with it. Guarded by the lock of
+ * the chunk's stripe.
  */
 final class RunMap {
-    /* A sorted array: 40 bytes a run, binary search, and one move of memory for an insertion. The
-     * worst chunk has 16384 runs of one sector, 640 KiB. It does not grow any more then: a write
-     * only replaces words.
+    /* A sorted array: 40 bytes a run, binary search, and one move of memory for an insertion. PagedRuns keeps each map short.
      */
     private static final int WORDS = RunWords.WORDS;
     private static final int FIRST_CAPACITY = 2;
 
     private long[] words;
     private int count;
+    private int damagedSectors;
 
     RunMap() {
         this.words = new long[FIRST_CAPACITY * WORDS];
     }
 
     /** Takes over the array. */
-    RunMap(long[] words, int count) {
+    private RunMap(long[] words, int count) {
         this.words = words;
         this.count = count;
+        for (int i = 0; i < count; i++) {
+            damagedSectors += damagedSectors(words, i);
+        }
     }
 
     int count() {
@@ -42,6 +45,23 @@ final class RunMap {
 
     long bytes() {
         return (long) words.length * Long.BYTES;
+    }
+
+    int encodedBytes() {
+        return Integer.BYTES + count * WORDS * Long.BYTES;
+    }
+
+    /** Writes the number of runs, and their words. Returns the buffer. */
+    ByteBuffer encode(ByteBuffer out) {
+        out.putInt(count).asLongBuffer().put(words, 0, count * WORDS);
+        return out.position(out.position() + count * WORDS * Long.BYTES);
+    }
+
+    static RunMap decode(ByteBuffer in) {
+        long[] words = new long[in.getInt() * WORDS];
+        in.asLongBuffer().get(words);
+        in.position(in.position() + words.length * Long.BYTES);
+        return new RunMap(words, words.length / WORDS);
     }
 
     /** Index of the first run that ends behind the sector. */
@@ -69,19 +89,22 @@ final class RunMap {
         replace(first, end, new long[0], 0, live);
     }
 
-    /** Counts every live sector. */
-    void countLive(LiveBytes live) {
+    /** Counts every sector with bytes: as live with sign 1, as dead with sign -1. */
+    void countLive(int sign, LiveBytes live) {
         for (int i = 0; i < count; i++) {
-            countLive(words, i, 1, live);
+            countLive(words, i, sign, live);
         }
     }
 
-    void clear(LiveBytes live) {
-        for (int i = 0; i < count; i++) {
-            countLive(words, i, -1, live);
+    /** Collects the runs of the sectors [first, end), cut to that range. */
+    void collect(int first, int end, WordList out) {
+        for (int i = indexFrom(first); i < count && RunWords.first(words, i) < end; i++) {
+            out.add(
+                    words,
+                    i,
+                    Math.max(first, RunWords.first(words, i)),
+                    Math.min(end, RunWords.end(words, i)));
         }
-        words = new long[FIRST_CAPACITY * WORDS];
-        count = 0;
     }
 
     /**
@@ -137,11 +160,11 @@ final class RunMap {
     }
 
     int damagedSectors() {
-        int sectors = 0;
-        for (int i = 0; i < count; i++) {
-            sectors += RunWords.isDamaged(words, i) ? RunWords.count(words, i) : 0;
-        }
-        return sectors;
+        return damagedSectors;
+    }
+
+    private static int damagedSectors(long[] words, int i) {
+        return RunWords.isDamaged(words, i) ? RunWords.count(words, i) : 0;
     }
 
     /** Copies the part [first, end) of run {@code i} to index {@code to} of the other words. */
@@ -177,6 +200,10 @@ final class RunMap {
         // Last: the store may look at any moment, and deletes a segment without live sectors.
         for (int i = from; i < to; i++) {
             countLive(words, i, -1, live);
+            damagedSectors -= damagedSectors(words, i);
+        }
+        for (int i = 0; i < n; i++) {
+            damagedSectors += damagedSectors(pieces, i);
         }
         splice(from, to, pieces, n);
         mergeAround(Math.max(0, from - 1), Math.min(count - 1, from + n));

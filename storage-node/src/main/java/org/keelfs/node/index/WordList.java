@@ -23,12 +23,13 @@ final class WordList {
     /** Adds the part [first, end) of run {@code i}. */
     void add(long[] from, int i, int first, int end) {
         if ((count + 1) * RunWords.WORDS > words.length) {
-            words = Arrays.copyOf(words, Math.max(4, count * 2) * RunWords.WORDS);
+            words = Arrays.copyOf(words, Math.max(1, count * 2) * RunWords.WORDS);
         }
         RunMap.cut(from, i, first, end, words, count++);
     }
 
     long[] words() {
-        return Arrays.copyOf(words, count * RunWords.WORDS);
+        int length = count * RunWords.WORDS;
+        return length == words.length ? words : Arrays.copyOf(words, length);
     }
 }

@@ -110,9 +110,7 @@ public final class CopyOnWrite {
 
     private Outcome run(ChunkId chunk, Membership.CopySource origin) {
         try {
-            while (!store.commit().hasRoom(RECORD_BYTES_MAX)) {
-                store.commit().awaitDurable(store.commit().appendedPosition());
-            }
+            store.awaitRoom(RECORD_BYTES_MAX);
             boolean space = store.hasSpaceToShare(RECORD_BYTES_MAX);
             return index.families()
                     .withLocks(origin.chunk(), chunk, () -> share(chunk, origin, space));

@@ -91,6 +91,10 @@ final class SectorFrame implements ReplicaEffects<Integer> {
         answers[operation] = answer;
     }
 
+    int operationCount() {
+        return answers.length;
+    }
+
     /** The log must be durable up to this position before the frame is answered. */
     long position() {
         return position;

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.ThrottledLog;
@@ -177,22 +178,29 @@ public final class SectorService {
                 }
             }
         }
-        carryOut(request, ops, allowed, copies);
+        var frame = new SectorFrame(request, index, store.log(), ops.size());
+        int bytes = request.payload().length();
+        boolean space = bytes == 0 || store.hasSpace(bytes);
+        carryOut(
+                frame,
+                0,
+                i -> {
+                    var operation = ops.get(i);
+                    var copied = copies.get(operation.request().chunk());
+                    onOperation(
+                            i, operation, allowed[operation.capability()], copied, space, frame);
+                });
     }
 
-    private void carryOut(
-            RpcRequest request,
-            List<RegisterCodec.Operation> ops,
-            CapabilityVerdict[] allowed,
-            Map<ChunkId, CopyOnWrite.Outcome> copies) {
-        var payload = request.payload();
-        var frame = new SectorFrame(request, index, store.log(), ops.size());
+    /** Runs the operations from this one on. They wait while the index is above its budget. */
+    private void carryOut(SectorFrame frame, int from, IntConsumer operations) {
         try {
-            boolean space = payload.length() == 0 || store.hasSpace(payload.length());
-            for (int i = 0; i < ops.size(); i++) {
-                var operation = ops.get(i);
-                var copied = copies.get(operation.request().chunk());
-                onOperation(i, operation, allowed[operation.capability()], copied, space, frame);
+            for (int i = from; i < frame.operationCount(); i++) {
+                if (!index.hasRoom()) {
+                    carryOutLater(frame, i, operations);
+                    return;
+                }
+                operations.accept(i);
                 if (frame.isTooLong()) {
                     frame.abandon(RpcStatus.REFUSED, "the answers do not fit one frame");
                     return;
@@ -208,6 +216,20 @@ public final class SectorService {
             frame.abandon(RpcStatus.FAILED, "a bug; the node's log says more");
             onFatal.accept(e);
         }
+    }
+
+    private void carryOutLater(SectorFrame frame, int from, IntConsumer operations) {
+        handOver(
+                frame,
+                () -> {
+                    try {
+                        index.awaitRoom();
+                    } catch (InterruptedException | RuntimeException e) {
+                        frame.abandon(RpcStatus.FAILED, "the store of this node has failed: " + e);
+                        return;
+                    }
+                    carryOut(frame, from, operations);
+                });
     }
 
     private CapabilityVerdict[] verify(List<SignedCapability> signed, RpcRequest request) {
@@ -388,15 +410,16 @@ public final class SectorService {
                 && frame.readBytes() <= READ_INLINE_BYTES_MAX) {
             frame.complete(pool, store.commit());
         } else {
-            commit.onDurable(frame.position(), () -> handOver(frame));
+            commit.onDurable(
+                    frame.position(), () -> handOver(frame, () -> frame.complete(pool, commit)));
         }
     }
 
-    private void handOver(SectorFrame frame) {
+    private void handOver(SectorFrame frame, Runnable rest) {
         try {
-            readers.execute(() -> frame.complete(pool, store.commit()));
+            readers.execute(rest);
         } catch (RejectedExecutionException e) {
-            frame.abandon(RpcStatus.BUSY, "too many reads wait for the disk");
+            frame.abandon(RpcStatus.BUSY, "too many requests wait for the disk");
         }
     }
 

@@ -4,14 +4,12 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.LinkedHashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.stream.LongStream;
-import org.jspecify.annotations.Nullable;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.Payload;
@@ -56,6 +54,12 @@ final class Compactor {
     /** With fewer new bytes since the last run, a segment would take minutes to fill. */
     private static final long QUIET_BYTES = 1 << 20;
 
+    /** A walk over this many segments pays for one more copy, or for one round of rest. */
+    private static final int SEGMENTS_PER_ROUND = 10_000;
+
+    /** A disk that is not full has room for the live sectors of so many sparse segments. */
+    private static final int COPIED_SEGMENTS_MAX = 4;
+
     /** How long to wait for memory for a copy. */
     private static final long MEMORY_TIMEOUT_MS = 60_000;
 
@@ -72,6 +76,9 @@ final class Compactor {
 
     /** Bytes appended to the log at the last run. */
     private long appendedBytes;
+
+    /** Runs that are left out, because the last walk found nothing. */
+    private int restingRounds;
 
     Compactor(
             StoreFiles files,
@@ -118,18 +125,31 @@ final class Compactor {
     }
 
     /**
-     * Punches out dead ranges and copies one sparse segment. Returns true when a checkpoint can now
-     * free space.
+     * Punches out dead ranges and copies the sparsest segments. Returns true when a checkpoint can
+     * now free space.
      */
     boolean run(boolean full) throws IOException, InterruptedException {
         endQuietSegment();
+        if (restingRounds > 0 && !full) {
+            restingRounds--;
+            return false;
+        }
         long checkpoint = index.checkpointPosition();
-        punch(checkpoint);
-        var segment = sparsest(full, checkpoint);
-        if (segment != null) {
+        List<Segment> complete = complete(checkpoint);
+        int rounds = complete.size() / SEGMENTS_PER_ROUND;
+        boolean punched = punch(complete);
+        // Copies take space until the next checkpoint.
+        List<Segment> sparse =
+                sparsest(full, complete, full ? 1 : Math.min(1 + rounds, COPIED_SEGMENTS_MAX));
+        for (Segment segment : sparse) {
             copy(segment);
         }
-        return segment != null || !deadSegments().isEmpty() || hasManyDeadBytesBehind(checkpoint);
+        boolean frees =
+                !sparse.isEmpty()
+                        || !deadSegments().isEmpty()
+                        || hasManyDeadBytesBehind(checkpoint);
+        restingRounds = frees || punched ? 0 : rounds;
+        return frees;
     }
 
     /**
@@ -170,23 +190,25 @@ final class Compactor {
                 .toList();
     }
 
-    private @Nullable Segment sparsest(boolean full, long checkpoint) {
+    private record SparseSegment(Segment segment, double liveShare) {}
+
+    private List<Segment> sparsest(boolean full, List<Segment> complete, int count) {
         double limit = full ? SPARSE_SHARE_WHEN_FULL : SPARSE_SHARE;
-        var complete = complete(checkpoint);
         long small = complete.stream().filter(this::isSmall).count();
-        Segment best = null;
-        double bestShare = limit;
+        var sparse = new ArrayList<SparseSegment>();
         for (var segment : complete) {
-            long live = segment.liveBytes();
             boolean merge = small > SMALL_SEGMENTS_MAX && isSmall(segment);
             long of = merge ? log.segmentBytes() : Math.max(1, segment.writtenBytes());
-            double share = (double) live / of;
-            if (segment.referencedBytes() > 0 && share < bestShare) {
-                best = segment;
-                bestShare = share;
+            double share = (double) segment.liveBytes() / of;
+            if (segment.referencedBytes() > 0 && share < limit) {
+                sparse.add(new SparseSegment(segment, share));
             }
         }
-        return best;
+        return sparse.stream()
+                .sorted(Comparator.comparingDouble(SparseSegment::liveShare))
+                .limit(count)
+                .map(SparseSegment::segment)
+                .toList();
     }
 
     private boolean isSmall(Segment segment) {
@@ -195,9 +217,9 @@ final class Compactor {
 
     private void copy(Segment segment) throws IOException, InterruptedException {
         long before = segment.liveBytes();
-        for (long family : familiesOf(segment)) {
-            for (long chunk : families.members(family).toArray()) {
-                copyChunk(segment, family, chunk);
+        for (var pages : pagesByFamily(segment).entrySet()) {
+            for (long chunk : families.members(pages.getKey()).toArray()) {
+                copyChunk(segment, pages.getKey(), chunk, pages.getValue());
             }
         }
         if (segment.referencedBytes() > 0) {
@@ -205,27 +227,33 @@ final class Compactor {
             var left = new ArrayList<Long>();
             index.forEachChunk(
                     chunk -> {
-                        if (families.runsIn(families.familyOf(chunk), chunk, segment.number())
+                        if (families.runsIn(
+                                                families.familyOf(chunk),
+                                                chunk,
+                                                segment.number(),
+                                                RunWords.ALL_PAGES)
                                         .length
                                 > 0) {
                             left.add(chunk);
                         }
                     });
             for (long chunk : left) {
-                copyChunk(segment, families.familyOf(chunk), chunk);
+                copyChunk(segment, families.familyOf(chunk), chunk, RunWords.ALL_PAGES);
             }
         }
         commit.awaitDurable(commit.appendedPosition());
         LOG.debug("segment {} compacted: {} bytes were live", segment.number(), before);
     }
 
-    private Set<Long> familiesOf(Segment segment) throws IOException {
-        var found = new LinkedHashSet<Long>();
+    /** For each family in a segment the pages of the index that its records name. */
+    private Map<Long, Long> pagesByFamily(Segment segment) throws IOException {
+        var found = new LinkedHashMap<Long, Long>();
         forEachRecord(
                 segment,
                 record -> {
                     if (record.sectorCount() > 0) {
-                        found.add(record.family());
+                        found.merge(
+                                record.family(), RunWords.pages(record.runs()), (a, b) -> a | b);
                     }
                 });
         return found;
@@ -273,9 +301,9 @@ final class Compactor {
     /**
      * Short runs go into one record, because each record is applied to all members of the family.
      */
-    private void copyChunk(Segment segment, long family, long chunk)
+    private void copyChunk(Segment segment, long family, long chunk, long pages)
             throws IOException, InterruptedException {
-        long[] words = families.runsIn(family, chunk, segment.number());
+        long[] words = families.runsIn(family, chunk, segment.number(), pages);
         int sectorsMax =
                 Math.min(COPIED_SECTORS_MAX, log.segmentBytes() / 4 / Payload.STORED_SECTOR_BYTES);
         var pieces = new ArrayList<Piece>();
@@ -330,7 +358,10 @@ final class Compactor {
                 // Otherwise a new copy could get the old locations behind the MOVE.
                 synchronized (families.lock(family)) {
                     long _ = commit.appendRetained(move, good);
-                    families.members(family).forEach(member -> families.relocate(member, move));
+                    for (long member : families.members(family).toArray()) {
+                        index.awaitRoom();
+                        families.relocate(member, move);
+                    }
                 }
             }
         } finally {
@@ -384,29 +415,37 @@ final class Compactor {
         }
     }
 
-    private void punch(long checkpoint) throws IOException, InterruptedException {
+    /** Returns whether there was something to punch. */
+    private boolean punch(List<Segment> complete) throws IOException, InterruptedException {
         long beganNs = System.nanoTime();
-        for (var segment : complete(checkpoint)) {
+        boolean punched = false;
+        for (var segment : complete) {
             if (segment.referencedBytes() > 0 && hasManyDeadBytes(segment)) {
                 punchedAt.put(segment.number(), segment.writtenBytes() - segment.liveBytes());
                 punch(segment);
+                punched = true;
                 if (System.nanoTime() - beganNs > PUNCH_NS) {
-                    return;
+                    break;
                 }
             }
         }
+        return punched;
     }
 
     /** Punches out ranges of whole records without live sectors. */
     private void punch(Segment segment) throws IOException, InterruptedException {
-        var seen = new HashSet<Long>();
+        var seen = new HashMap<Long, Long>();
         var live = new BitSet();
         var dead = new ArrayList<long[]>();
         forEachRecord(
                 segment,
                 record -> {
-                    if (record.sectorCount() > 0 && seen.add(record.family())) {
-                        markLive(record.family(), segment, live);
+                    long marked = seen.getOrDefault(record.family(), 0L);
+                    long pages =
+                            record.sectorCount() > 0 ? RunWords.pages(record.runs()) & ~marked : 0;
+                    if (pages != 0) {
+                        seen.put(record.family(), marked | pages);
+                        markLive(record.family(), pages, segment, live);
                     }
                     long start = LogPosition.offset(record.start());
                     long end = LogPosition.offset(record.position());
@@ -432,13 +471,14 @@ final class Compactor {
     }
 
     /** Under the family's lock no sector passes from a member that is not read yet to a new one. */
-    private void markLive(long family, Segment segment, BitSet live) {
+    private void markLive(long family, long pages, Segment segment, BitSet live) {
         synchronized (families.lock(family)) {
             families.members(family)
                     .forEach(
                             member ->
                                     markLive(
-                                            families.runsIn(family, member, segment.number()),
+                                            families.runsIn(
+                                                    family, member, segment.number(), pages),
                                             live));
         }
     }

@@ -34,8 +34,12 @@ public interface FamilyIndex {
     /** The runs in place, as {@link RunWords}. Empty if the chunk is not of this family. */
     long[] runs(long family, long chunk);
 
-    /** The same for the runs, in place or staged, whose bytes are in this segment. */
-    long[] runsIn(long family, long chunk, int segment);
+    /**
+     * The same for the runs, in place or staged, whose bytes are in this segment.
+     *
+     * @param pages a mask of {@link RunWords#page}; runs of other pages may be left out
+     */
+    long[] runsIn(long family, long chunk, int segment, long pages);
 
     /** Applies a MOVE that is in the log to one member. The caller holds the family's lock. */
     void relocate(long chunk, LogRecord move);

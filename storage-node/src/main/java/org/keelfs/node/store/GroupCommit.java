@@ -163,7 +163,8 @@ public final class GroupCommit implements AutoCloseable {
         afterCommit(position, action);
     }
 
-    private void afterCommit(long position, Runnable action) {
+    /** The same, but this thread never calls the disk. */
+    public void afterCommit(long position, Runnable action) {
         if (position > queue.durable()) {
             lock.lock();
             try {

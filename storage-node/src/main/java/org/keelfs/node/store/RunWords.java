@@ -19,6 +19,12 @@ public final class RunWords {
     /** Words of one run. */
     public static final int WORDS = 5;
 
+    /** Sectors of one page of the index. The largest chunk has a page for each bit of a long. */
+    public static final int PAGE_SECTORS = 256;
+
+    /** The mask of all pages. */
+    public static final long ALL_PAGES = -1;
+
     private static final int HOLE = 1;
     private static final int DAMAGED = 2;
     private static final int FLAG_BITS = 2;
@@ -100,5 +106,21 @@ public final class RunWords {
     public static long locationOf(long[] words, int i, int sector) {
         long skipped = sector - (long) first(words, i);
         return location(words, i) + skipped * Payload.STORED_SECTOR_BYTES;
+    }
+
+    /** The page of the index that has this sector, from 0 to 63. */
+    public static int page(int sector) {
+        return Math.min(sector / PAGE_SECTORS, Long.SIZE - 1);
+    }
+
+    /** The pages that have sectors of these runs, one bit each. */
+    static long pages(long[] words) {
+        long pages = 0;
+        for (int i = 0; i < words.length / WORDS; i++) {
+            for (int page = page(first(words, i)); page <= page(end(words, i) - 1); page++) {
+                pages |= 1L << page;
+            }
+        }
+        return pages;
     }
 }

@@ -33,6 +33,9 @@ public interface SectorIndex extends AutoCloseable {
     /** The chunks that may share stored sectors. */
     FamilyIndex families();
 
+    /** Waits until the index is within its budget of memory. The caller holds no chunk's lock. */
+    void awaitRoom() throws InterruptedException;
+
     /**
      * Marks unreadable sectors at this location. Returns false when the sectors have moved
      * meanwhile.

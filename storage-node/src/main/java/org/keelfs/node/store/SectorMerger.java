@@ -33,19 +33,22 @@ final class SectorMerger {
 
     private final SegmentLog log;
     private final GroupCommit commit;
+    private final SectorIndex index;
     private final FamilyIndex families;
     private final ByteBuffer own = ByteBuffer.allocate(SECTORS_MAX * Payload.STORED_SECTOR_BYTES);
     private final ByteBuffer other = ByteBuffer.allocate(own.capacity());
 
-    SectorMerger(SegmentLog log, GroupCommit commit, FamilyIndex families) {
+    SectorMerger(SegmentLog log, GroupCommit commit, SectorIndex index) {
+        this.index = index;
         this.log = log;
         this.commit = commit;
-        this.families = families;
+        this.families = index.families();
     }
 
     void run() throws SegmentUnavailableException, InterruptedException {
         long beganNs = System.nanoTime();
         for (long chunk : families.unmerged()) {
+            index.awaitRoom();
             merge(chunk);
             if (System.nanoTime() - beganNs > RUN_NS) {
                 return;

@@ -115,7 +115,7 @@ public final class SectorStore implements AutoCloseable {
                             });
         }
         this.compactor = new Compactor(files, log, commit, index, identity.logSeed(), pool);
-        this.merger = new SectorMerger(log, commit, index.families());
+        this.merger = new SectorMerger(log, commit, index);
         this.census = new SpaceCensus(log, commit, index.families());
         checkDiskSpace();
         // The identity is written first. It must say that chunks may be missing before any chunk
@@ -195,6 +195,14 @@ public final class SectorStore implements AutoCloseable {
 
     public GroupCommit commit() {
         return commit;
+    }
+
+    /** Waits until a record of this size fits into memory. The caller holds no chunk's lock. */
+    public void awaitRoom(long bytes) throws InterruptedException {
+        while (!commit.hasRoom(bytes)) {
+            commit.awaitDurable(commit.appendedPosition());
+        }
+        index.awaitRoom();
     }
 
     /** Whether this many bytes of sectors may be stored. The disk keeps a reserve. */

@@ -31,6 +31,9 @@ final class SpaceCensus {
     /** The last family that is counted, or 0 between two walks. */
     private long family;
 
+    /** Steps that are left out, because a large family has taken their time. */
+    private long restingSteps;
+
     SpaceCensus(SegmentLog log, GroupCommit commit, FamilyIndex families) {
         this.log = log;
         this.commit = commit;
@@ -39,6 +42,10 @@ final class SpaceCensus {
 
     /** Goes on with the walk, or begins one if the log has grown. */
     void step() {
+        if (restingSteps > 0) {
+            restingSteps--;
+            return;
+        }
         if (family == 0 && !begin()) {
             return;
         }
@@ -50,6 +57,7 @@ final class SpaceCensus {
                 count();
             }
             if (System.nanoTime() - beganNs > STEP_NS) {
+                restingSteps = (System.nanoTime() - beganNs) / STEP_NS - 1;
                 return;
             }
         }

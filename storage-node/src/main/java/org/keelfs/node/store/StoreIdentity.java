@@ -66,7 +66,10 @@ public record StoreIdentity(
      * Raise this number with every change of this file, of the log or of the index, and go on
      * reading the older format (docs/design/releases.md).
      */
-    private static final int FORMAT = 8;
+    private static final int FORMAT = 9;
+
+    /** Of release 0.1.0. Its index has no pages, and is converted at the start. */
+    private static final int OLDEST_FORMAT = 8;
 
     private static final int RANDOM_BYTES = 16;
     private static final long NO_END = -1;
@@ -173,11 +176,13 @@ public record StoreIdentity(
             throw damaged();
         }
         int format = in.getInt();
-        if (format != FORMAT) {
+        if (format < OLDEST_FORMAT || format > FORMAT) {
             throw new IOException(
                     "the store has format "
                             + format
-                            + ", and this program reads only format "
+                            + ", and this program reads only formats "
+                            + OLDEST_FORMAT
+                            + " to "
                             + FORMAT
                             + ": use the build of Keelfs that wrote the store");
         }

@@ -485,7 +485,7 @@ class SectorStoreTest {
     }
 
     @ParameterizedTest
-    @ValueSource(ints = {7, 9})
+    @ValueSource(ints = {7, 10})
     void aStoreOfAnotherFormatIsRefusedAndStaysAsItIs(int format) throws Exception {
         var files = new MemoryFiles();
         var history = new ArrayList<Logged>();
@@ -504,7 +504,7 @@ class SectorStoreTest {
         assertEquals(
                 "the store has format "
                         + format
-                        + ", and this program reads only format 8: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only formats 8 to 9: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertArrayEquals(other, files.bytes("identity"));
     }
