@@ -31,7 +31,8 @@ jvm_part() {
 
 # jvm_flags PART: sets JVM_FLAGS and the locale for a daemon, for `up` or for other commands (cli). Heaps are small:
 # file contents are in direct memory and in RocksDB. The daemons keep garbage from filling their heaps
-# (docs/decisions/0122). The words of KEELFS_JVM_FLAGS come last.
+# (docs/decisions/0122). Their limits follow the memory of the host or cgroup, unless the setting `heap` names one
+# (HeapLimit). The words of KEELFS_JVM_FLAGS come last.
 jvm_flags() {
     # By the locale, Java decodes its arguments and file names. In that of cron (C), "ä" and "ö" would be the same name.
     export LC_ALL=C.UTF-8
@@ -51,18 +52,20 @@ jvm_flags() {
     fi
     case "$1" in
         storage-node)
-            JVM_FLAGS+=(-Xms48m -Xmn16m -Xmx96m -XX:MaxDirectMemorySize=512m)
+            JVM_FLAGS+=(-Xms48m -Xmn16m -XX:MaxRAMPercentage=6.25 -XX:ErgoHeapSizeLimit=1g -XX:MaxDirectMemorySize=512m)
             # C2 pays only where it has a core to spare (docs/decisions/0060). The cache of a package (KEELFS_IMAGE) is
             # always trained with C2: a cache from a training without C2 would keep the hot methods in C1 on every host.
             [ "$(nproc)" -ge 4 ] || [ -n "${KEELFS_IMAGE:-}" ] || JVM_FLAGS+=(-XX:TieredStopAtLevel=1)
             ;;
         metadata-server)
-            JVM_FLAGS+=(-Xms56m -Xmn16m -Xmx160m -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1)
+            JVM_FLAGS+=(-Xms56m -Xmn16m -XX:MaxRAMPercentage=25 -XX:ErgoHeapSizeLimit=2g
+                -XX:MaxDirectMemorySize=128m -XX:TieredStopAtLevel=1)
             ;;
         # About 60 MiB, and 1 to 2 kB for each leased inode (inodes-max). C2 inlines half as much as by default: it
         # then takes 13 s of CPU instead of 22 for the first 10,000 shared files, and nothing is slower afterwards.
         mount)
-            JVM_FLAGS+=(-Xms96m -Xmx384m -XX:MaxDirectMemorySize=1g -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
+            JVM_FLAGS+=(-Xms96m -XX:MaxRAMPercentage=40 -XX:ErgoHeapSizeLimit=1g -XX:MaxDirectMemorySize=1g
+                -XX:FreqInlineSize=150 -XX:InlineSmallCode=1000
                 # The young generation is always resident. The old one needs room for millions of small objects.
                 -Xmn40m)
             ;;

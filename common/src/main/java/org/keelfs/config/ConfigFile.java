@@ -172,7 +172,12 @@ public final class ConfigFile {
                     unit != null && value instanceof Number number
                             ? unit.format(number.longValue())
                             : String.valueOf(value);
-            if (!text.equals(setting(component).value())) {
+            String usual = setting(component).value();
+            boolean derived =
+                    usual.equals(Setting.AUTO)
+                            && value instanceof Number number
+                            && number.longValue() == 0;
+            if (!derived && !text.equals(usual)) {
                 // YAML has the strings of JSON.
                 out.append(key.key()).append(": ");
                 out.append(value instanceof String ? new TextNode(text) : text).append('\n');
@@ -256,6 +261,10 @@ public final class ConfigFile {
     }
 
     private static long inRange(Given given, SettingKey.@Nullable Suffix unit, Setting setting) {
+        if (given.text.equals(Setting.AUTO) && setting.value().equals(Setting.AUTO)) {
+            return 0;
+        }
+
         long number = unit == null ? Long.parseLong(given.text) : unit.parse(given.text);
         if (number < setting.min() || number > setting.max()) {
             throw given.refused(" must be " + range(setting, unit) + ", not " + given.text);

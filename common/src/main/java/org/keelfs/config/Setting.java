@@ -12,6 +12,9 @@ public @interface Setting {
     /** The value of a setting that must be given. */
     String REQUIRED = "\0required";
 
+    /** The default of a number that the process derives from its host. The component is 0 then. */
+    String AUTO = "auto";
+
     /** Meaning of the setting. */
     String doc();
 

@@ -19,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -133,6 +134,22 @@ public final class DaemonProcess {
         int _ = call("close", file);
     }
 
+    /** Starts this program again in the same process. Each character of an argument is one byte. */
+    static void replace(List<String> arguments) throws IOException {
+        String program = Path.of(System.getProperty("java.home"), "bin", "java").toString();
+        try (Arena arena = Arena.ofConfined()) {
+            MemorySegment vector = arena.allocate(ADDRESS, arguments.size() + 1L);
+            for (int i = 0; i < arguments.size(); i++) {
+                vector.setAtIndex(
+                        ADDRESS,
+                        i,
+                        arena.allocateFrom(arguments.get(i), StandardCharsets.ISO_8859_1));
+            }
+            int _ = call("execv", arena.allocateFrom(program), vector);
+        }
+        throw new IOException("cannot start " + program + " again");
+    }
+
     /**
      * Calls a function of the C library that returns an int.
      *
@@ -176,6 +193,11 @@ public final class DaemonProcess {
      */
     public static void alive() {
         tellSystemd("WATCHDOG=1");
+    }
+
+    /** Tells systemd that the start makes progress, and may take five more minutes. */
+    public static void stillStarting() {
+        tellSystemd("EXTEND_TIMEOUT_USEC=300000000");
     }
 
     private static void tellSystemd(String state) {

@@ -11,24 +11,21 @@ import java.util.concurrent.locks.LockSupport;
  * above the usual need, so garbage would take most of the resident memory (decision 0122).
  */
 public final class OldGeneration {
-    /**
-     * Growth that is always allowed. Less would mean many collections for little memory. A small
-     * heap is collected quickly.
-     */
-    private static final long GROWTH_BYTES_MIN =
-            Math.clamp(Runtime.getRuntime().maxMemory() / 10, 16 << 20, 32 << 20);
-
     private static final long LOOK_NS = 1_000_000_000;
 
     private OldGeneration() {}
 
-    /** Looks at the heap every second. Never returns: a daemon thread runs it. */
-    public static void watch() {
+    /**
+     * Looks at the heap every second. Never returns: a daemon thread runs it.
+     *
+     * @param growthMib growth that is always allowed. Less means more collections
+     */
+    public static void watch(long growthMib) {
         long liveBytes = 0;
         while (true) {
             LockSupport.parkNanos(LOOK_NS);
             long usedBytes = usedBytes();
-            if (usedBytes > liveBytes + Math.max(GROWTH_BYTES_MIN, liveBytes / 4)) {
+            if (usedBytes > liveBytes + Math.max(growthMib << 20, liveBytes / 4)) {
                 System.gc();
                 liveBytes = usedBytes();
             } else {

@@ -7,6 +7,7 @@ import org.keelfs.config.ConfigException;
 import org.keelfs.config.Quantity;
 import org.keelfs.config.Setting;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.process.HeapLimit;
 
 /** Configuration of one metadata server. */
 public record MetadataConfig(
@@ -117,6 +118,13 @@ public record MetadataConfig(
                 int healRateMibPerSecond,
         @Setting(doc = "Lifetime of a capability", value = "10m", min = 1_000, max = 86_400_000)
                 int capabilityMs,
+        @Setting(
+                        doc =
+                                "Limit of the Java heap; auto: a quarter of the memory of the host or cgroup, from 128M to 2G",
+                        value = Setting.AUTO,
+                        min = 128,
+                        max = HeapLimit.MIB_MAX)
+                int heapMib,
         @Setting(
                         doc = "Memory for blocks of the store read from files",
                         value = "32M",

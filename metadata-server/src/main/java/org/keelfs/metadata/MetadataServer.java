@@ -6,6 +6,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.Daemon;
 import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.HeapLimit;
 import org.keelfs.process.LastLogError;
 import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
@@ -17,6 +18,9 @@ public final class MetadataServer implements Daemon {
 
     /** Exit code after a fatal failure (EX_SOFTWARE of sysexits.h). */
     private static final int EXIT_FATAL = 70;
+
+    /** The most heap that a session takes, without its leases and locks. */
+    private static final long SESSION_BYTES = 30_000;
 
     @Override
     public String name() {
@@ -31,10 +35,14 @@ public final class MetadataServer implements Daemon {
     @Override
     public int run(Path file) throws Exception {
         MetadataConfig config = ConfigFile.load(file, MetadataConfig.class);
+        HeapLimit.apply(
+                config.heapMib(),
+                ((long) config.storeCacheMib() + config.storeMemtableMib()) << 20);
+        HeapLimit.requireFits("sessions-max", config.sessionsMax() * SESSION_BYTES);
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         LastLogError.keepIn(config.dataDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16));
         CountDownLatch stop = new CountDownLatch(1);
         try (var server = new RunningServer(config, MetadataServer::halt)) {
             DaemonProcess.onStop(stop::countDown);

@@ -39,6 +39,7 @@ import org.keelfs.node.store.DiskFiles;
 import org.keelfs.node.store.HolePuncher;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.node.store.StoreLock;
+import org.keelfs.process.DaemonProcess;
 import org.keelfs.process.Diagnosis;
 import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.LeaderFinder;
@@ -116,11 +117,7 @@ public final class RunningNode implements AutoCloseable {
             open.push(StoreLock.acquire(config.dataDir()));
             this.pool = new BufferPool("sectors", (long) config.readBufferMib() << 20);
             open.push(pool);
-            var index =
-                    new ChunkIndex(
-                            config.dataDir().resolve("index"),
-                            (long) config.indexMemoryMib() << 20,
-                            (long) config.indexCacheMib() << 20);
+            var index = openIndex(config);
             var files = new DiskFiles(config.dataDir(), new HolePuncher());
             var store = openStore(config, files, index, pool, onFatal);
             open.push(store);
@@ -277,6 +274,14 @@ public final class RunningNode implements AutoCloseable {
     /** Reads the certificate again, for new connections. */
     public void renewCertificate() throws IOException {
         transport.renew(identity(config));
+    }
+
+    private static ChunkIndex openIndex(StorageNodeConfig config) throws IOException {
+        return new ChunkIndex(
+                config.dataDir().resolve("index"),
+                config.indexBytes(),
+                (long) config.indexCacheMib() << 20,
+                DaemonProcess::stillStarting);
     }
 
     private static SectorStore openStore(

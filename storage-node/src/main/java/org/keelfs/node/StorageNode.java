@@ -10,6 +10,7 @@ import org.keelfs.config.ConfigFile;
 import org.keelfs.process.BootWaits;
 import org.keelfs.process.Daemon;
 import org.keelfs.process.DaemonProcess;
+import org.keelfs.process.HeapLimit;
 import org.keelfs.process.LastLogError;
 import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
@@ -43,10 +44,15 @@ public final class StorageNode implements Daemon {
     @Override
     public int run(Path configFile) throws Exception {
         var config = ConfigFile.load(configFile, StorageNodeConfig.class);
+        HeapLimit.apply(
+                config.heapMib(),
+                ((long) config.readBufferMib() + config.inFlightMib() + config.indexCacheMib())
+                        << 20);
+        HeapLimit.requireFits("index-memory", config.indexBytes());
         BootWaits.awaitForServer(config.cert(), config.host());
         DaemonProcess.start(config.dataDir());
         LastLogError.keepIn(config.dataDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(16));
         var stop = new CountDownLatch(1);
         var stopped = new CountDownLatch(1);
         var failure = new AtomicReference<@Nullable Throwable>();

@@ -7,6 +7,7 @@ import java.util.Set;
 import org.keelfs.config.ConfigException;
 import org.keelfs.config.Setting;
 import org.keelfs.node.store.StoreOptions;
+import org.keelfs.process.HeapLimit;
 
 /** Configuration of one storage node. */
 public record StorageNodeConfig(
@@ -58,11 +59,18 @@ public record StorageNodeConfig(
                         value = "0",
                         max = 256)
                 int readThreads,
+        @Setting(
+                        doc =
+                                "Limit of the Java heap; auto: a sixteenth of the memory of the host or cgroup, from 128M to 1G",
+                        value = Setting.AUTO,
+                        min = 96,
+                        max = HeapLimit.MIB_MAX)
+                int heapMib,
         @Setting(doc = "Memory for replies with sectors", value = "64M", min = 4, max = 65_536)
                 int readBufferMib,
         @Setting(
-                        doc = "Memory for the run maps of chunks in use",
-                        value = "32M",
+                        doc = "Heap for the index; auto: a third of the heap",
+                        value = Setting.AUTO,
                         min = 1,
                         max = 65_536)
                 int indexMemoryMib,
@@ -136,6 +144,10 @@ public record StorageNodeConfig(
         return readThreads > 0
                 ? readThreads
                 : Math.clamp(cores, READ_THREADS_MIN, READ_THREADS_MAX);
+    }
+
+    long indexBytes() {
+        return indexMemoryMib == 0 ? HeapLimit.bytes() / 3 : (long) indexMemoryMib << 20;
     }
 
     StoreOptions storeOptions() {

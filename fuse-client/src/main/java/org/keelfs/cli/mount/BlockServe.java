@@ -51,6 +51,7 @@ final class BlockServe implements Callable<Integer> {
     public Integer call() throws IOException, InterruptedException {
         // A wrong path must not take the device from other hosts, even for a moment.
         NbdServer.checkPath(socket);
+        options.hostSettings().applyMemoryLimits();
         MountCommand.openAllJars();
         try (VolumeSession session =
                         options.open(

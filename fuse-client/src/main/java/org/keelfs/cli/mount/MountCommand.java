@@ -74,6 +74,7 @@ public final class MountCommand implements Callable<Integer> {
         boolean replacesDeadMount = MountPoint.isDead(named);
         Path mountPoint = replacesDeadMount ? named : freeMountPoint(named);
         MountConfig concluded = settings(mountPoint).conclude();
+        concluded.applyMemoryLimits();
         openAllJars();
         BootWaits.awaitClock(concluded.cert());
         return Mount.run(

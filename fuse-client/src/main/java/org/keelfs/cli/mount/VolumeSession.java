@@ -106,6 +106,14 @@ public final class VolumeSession implements AutoCloseable {
             return other;
         }
 
+        /** The settings, for a use without a session. */
+        MountConfig hostSettings() throws IOException {
+            ClientSettings settings = settings(Map.of());
+            // The setting is required, but only a session keeps a state.
+            settings.set("state-dir", paths().client().toString());
+            return settings.conclude();
+        }
+
         /**
          * A connection that needs no key of the volume: with the login, else with the
          * administrator's files, else as this host.
@@ -122,10 +130,7 @@ public final class VolumeSession implements AutoCloseable {
                         admin,
                         volume == null ? host.getOrDefault("volume", VolumeCommand.MAIN) : volume);
             }
-            ClientSettings settings = settings(Map.of());
-            // The setting is required, but only a session keeps a state.
-            settings.set("state-dir", paths().client().toString());
-            MountConfig host = settings.conclude();
+            MountConfig host = hostSettings();
             return new VolumeConnection(
                     new AdminConnection(
                             new AdminConfig(

@@ -30,9 +30,10 @@ public final class MetadataCache {
 
     /**
      * Entries of all directories together, about 250 bytes of heap each. This limits the memory for
-     * a walk through a tree of any size.
+     * a walk through a tree of any size, to a sixth of the heap at most.
      */
-    static final int ENTRIES_MAX = 250_000;
+    static final int ENTRIES_MAX =
+            (int) Math.min(250_000, Runtime.getRuntime().maxMemory() / 6 / 250);
 
     /** Directories to shrink at a time when there are too many entries. */
     private static final int COLDEST = 64;

@@ -62,7 +62,7 @@ public final class Mount {
      */
     public static int run(MountConfig config, Path dir, Runnable onReady) {
         DaemonProcess.start(config.stateDir());
-        Thread.ofPlatform().daemon().name("keelfs-heap").start(OldGeneration::watch);
+        Thread.ofPlatform().daemon().name("keelfs-heap").start(() -> OldGeneration.watch(32));
         var options =
                 new MountOptions(
                         "keelfs:" + config.volume(),

@@ -1,5 +1,6 @@
 package org.keelfs.client.mount;
 
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Locale;
@@ -9,6 +10,7 @@ import org.keelfs.client.data.DataConfig;
 import org.keelfs.client.quorum.RelayMode;
 import org.keelfs.config.Setting;
 import org.keelfs.fuse.kernel.MountFlag;
+import org.keelfs.process.HeapLimit;
 import org.keelfs.rpc.TransportKind;
 
 /** Settings of one mount. */
@@ -22,15 +24,23 @@ public record MountConfig(
         @Setting(doc = "File with the volume's password in its first line") Path passwordFile,
         @Setting(doc = "Directory for the identity of this mount and its lock") Path stateDir,
         @Setting(
-                        doc = "Dirty data that may wait for write-back; writers block above it",
-                        value = "64M",
+                        doc =
+                                "Limit of the Java heap; auto: 40 % of the memory of the host or cgroup, from 128M to 1G",
+                        value = Setting.AUTO,
+                        min = 128,
+                        max = HeapLimit.MIB_MAX)
+                int heapMib,
+        @Setting(
+                        doc =
+                                "Dirty data that may wait for write-back; writers block above it; auto: a sixth of the heap, up to 64M",
+                        value = Setting.AUTO,
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long writeBufferBytes,
         @Setting(
                         doc =
-                                "Read cache of decrypted sectors; smaller while the rest of the process takes over 240 MiB",
-                        value = "192M",
+                                "Read cache of decrypted sectors; smaller while the rest of the process takes over 240 MiB; auto: half of the heap, up to 192M",
+                        value = Setting.AUTO,
                         min = MountConfig.BUFFER_BYTES_MIN,
                         max = 1L << 40)
                 long cleanCacheBytes,
@@ -93,8 +103,9 @@ public record MountConfig(
                         max = 86_400_000)
                 long dirtyAgeMs,
         @Setting(
-                        doc = "Inodes whose attributes are cached, about 1 kB of heap each",
-                        value = "100000",
+                        doc =
+                                "Inodes whose attributes are cached, about 1 kB of heap each; auto: a quarter of the heap, up to 100000",
+                        value = Setting.AUTO,
                         min = 100,
                         max = 100_000_000)
                 long inodesMax,
@@ -106,6 +117,24 @@ public record MountConfig(
                 boolean syncNamespace) {
     /** Smallest write buffer: four frames of 1 MiB. One file needs this much to keep moving. */
     static final long BUFFER_BYTES_MIN = 4L << 20;
+
+    /** Heap of a cached inode with its name and its lease. */
+    private static final long INODE_BYTES = 1_000;
+
+    public MountConfig {
+        long heap = heapMib == 0 ? HeapLimit.bytes() : (long) heapMib << 20;
+        writeBufferBytes =
+                writeBufferBytes == 0 ? Math.min(64, (heap >> 20) / 6) << 20 : writeBufferBytes;
+        cleanCacheBytes =
+                cleanCacheBytes == 0 ? Math.min(192, (heap >> 20) / 2) << 20 : cleanCacheBytes;
+        inodesMax = inodesMax == 0 ? Math.min(100_000, heap / 4 / INODE_BYTES) : inodesMax;
+    }
+
+    /** Gives this process the memory of these settings, or refuses them: {@link HeapLimit}. */
+    public void applyMemoryLimits() throws IOException {
+        HeapLimit.apply(heapMib, writeBufferBytes + cleanCacheBytes);
+        HeapLimit.requireFits("inodes-max", inodesMax * INODE_BYTES);
+    }
 
     /** The options of mount(8) that are on. */
     public Set<MountFlag> flags() {

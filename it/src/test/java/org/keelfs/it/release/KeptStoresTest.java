@@ -169,7 +169,7 @@ final class KeptStoresTest {
             key = Keyring.open(volume(tables, "main").keyring(), bytes(password));
         }
         Path data = kept.resolve("data").resolve(node);
-        var index = new ChunkIndex(data.resolve("index"), MEMORY_BYTES, MEMORY_BYTES);
+        var index = new ChunkIndex(data.resolve("index"), MEMORY_BYTES, MEMORY_BYTES, () -> {});
         try (var pool = new BufferPool("kept", MEMORY_BYTES);
                 var store =
                         new SectorStore(

@@ -64,6 +64,7 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
 
     private final IndexFile file;
     private final IndexBudget budget;
+    private final Runnable onLoading;
     private final ChunkStripe[] stripes = new ChunkStripe[STRIPES];
     private final ChunkFamilies families = new ChunkFamilies(this);
     private final LongAdder chunkCount = new LongAdder();
@@ -91,8 +92,11 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
      *
      * @param memoryBytesMax the heap that the index may take; see {@link #hasRoom}
      * @param cacheBytes block cache of RocksDB
+     * @param onLoading runs now and then while {@link #load} makes progress
      */
-    public ChunkIndex(Path directory, long memoryBytesMax, long cacheBytes) throws IOException {
+    public ChunkIndex(Path directory, long memoryBytesMax, long cacheBytes, Runnable onLoading)
+            throws IOException {
+        this.onLoading = onLoading;
         this.file = new IndexFile(directory, cacheBytes);
         this.budget = new IndexBudget(memoryBytesMax, STRIPES);
         for (int i = 0; i < STRIPES; i++) {
@@ -126,6 +130,9 @@ public final class ChunkIndex implements SectorIndex, ReplicaTable {
                         damagedSectors.add(damaged);
                     }
                     chunkCount.add(isReplica(entry) ? 1 : 0);
+                    if (chunkCount.sum() % PAGE == 1) {
+                        onLoading.run();
+                    }
                 });
     }
 

@@ -42,7 +42,7 @@ class ScrubberTest {
 
     @Test
     void aRottenSectorIsFoundAndTheSameVersionFromAnotherReplicaHealsIt() throws Exception {
-        var index = new ChunkIndex(directory.resolve("index"), 1 << 20, 1 << 20);
+        var index = new ChunkIndex(directory.resolve("index"), 1 << 20, 1 << 20, () -> {});
         try (var pool = new BufferPool("test", 4 << 20);
                 var store =
                         new SectorStore(

@@ -71,7 +71,7 @@ class LocatedReadTest {
     }
 
     private ChunkIndex index() throws IOException {
-        return new ChunkIndex(directory.resolve("index"), 1 << 20, 1 << 20);
+        return new ChunkIndex(directory.resolve("index"), 1 << 20, 1 << 20, () -> {});
     }
 
     private SectorStore store(ChunkIndex index) throws IOException {

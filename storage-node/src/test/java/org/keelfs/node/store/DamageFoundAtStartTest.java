@@ -52,7 +52,7 @@ class DamageFoundAtStartTest {
         MemoryFiles left;
         long location;
         var pool = new BufferPool("test", 8 << 20);
-        var index = new ChunkIndex(before, 1 << 20, 1 << 20);
+        var index = new ChunkIndex(before, 1 << 20, 1 << 20, () -> {});
         try (var store =
                 new SectorStore(files, index, OPTIONS, pool, TestLog::startThread, _ -> {})) {
             store.commit().awaitDurable(append(index, 0, 1));
@@ -69,7 +69,7 @@ class DamageFoundAtStartTest {
         bytes[LogPosition.offset(location) + 100] ^= 1;
         left.put(name, bytes);
 
-        var again = new ChunkIndex(after, 1 << 20, 1 << 20);
+        var again = new ChunkIndex(after, 1 << 20, 1 << 20, () -> {});
         try (var store =
                 new SectorStore(left, again, OPTIONS, pool, TestLog::startThread, _ -> {})) {
             assertFalse(store.identity().logDamaged());

@@ -61,7 +61,8 @@ final class FamilyStore implements AutoCloseable {
             throws IOException {
         this.history = history;
         // Little memory: entries are written before their checkpoint.
-        this.index = new ChunkIndex(Files.createDirectories(directory), 64 << 10, 1 << 20);
+        this.index =
+                new ChunkIndex(Files.createDirectories(directory), 64 << 10, 1 << 20, () -> {});
         this.store =
                 new SectorStore(
                         files, variant.apply(index), options, pool, TestLog::startThread, _ -> {});

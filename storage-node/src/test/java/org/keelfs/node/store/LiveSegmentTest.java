@@ -157,7 +157,10 @@ class LiveSegmentTest {
         var pool = new BufferPool("test", 8 << 20);
         var index =
                 new ChunkIndex(
-                        Files.createDirectories(directory.resolve("index")), 1 << 20, 1 << 20);
+                        Files.createDirectories(directory.resolve("index")),
+                        1 << 20,
+                        1 << 20,
+                        () -> {});
         var slow = new Slow(index);
         String live;
         try (var store =

@@ -70,7 +70,8 @@ class SectorStoreTest {
                     new ChunkIndex(
                             Files.createDirectories(directory.resolve("index")),
                             MEMORY_BYTES,
-                            1 << 20);
+                            1 << 20,
+                            () -> {});
             this.store =
                     new SectorStore(files, index, options, pool, TestLog::startThread, _ -> {});
             history.removeIf(logged -> logged.position() > store.recoveredPosition());
