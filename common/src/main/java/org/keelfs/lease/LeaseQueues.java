@@ -53,12 +53,14 @@ final class LeaseQueues {
     private long certainSince;
 
     private long leaseCount;
+    private long leasesMax;
 
     /** Sessions may still reclaim leases. A request passes only by a lease of its own session. */
     private boolean grace;
 
     LeaseQueues(LeaseTableConfig config, long generationFloor, LongSupplier lastEpoch) {
         this.config = config;
+        this.leasesMax = config.leasesMax();
         this.lastEpoch = lastEpoch;
         this.lastGeneration = generationFloor;
         this.certainSince = generationFloor + 1;
@@ -81,9 +83,17 @@ final class LeaseQueues {
         return leaseCount;
     }
 
+    long leasesMax() {
+        return leasesMax;
+    }
+
+    void setLeasesMax(long count) {
+        leasesMax = count;
+    }
+
     /** A quarter above the number at which leases are recalled; half while they are reclaimed. */
     boolean isFull() {
-        return leaseCount - config.leasesMax() > config.leasesMax() / (grace ? 2 : 4);
+        return leaseCount - leasesMax > leasesMax / (grace ? 2 : 4);
     }
 
     long certainSince() {
@@ -478,10 +488,10 @@ final class LeaseQueues {
 
     /** Keeps the memory for all leases bounded, however many sessions there are. */
     void recallSurplus(Collection<LeaseSession> sessions, long nowNs, LeaseEffects out) {
-        if (leaseCount <= config.leasesMax()) {
+        if (leaseCount <= leasesMax) {
             return;
         }
-        long surplus = -config.leasesMax();
+        long surplus = -leasesMax;
         for (LeaseSession session : sessions) {
             surplus += session.kept();
         }

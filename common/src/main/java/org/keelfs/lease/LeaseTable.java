@@ -367,10 +367,26 @@ public final class LeaseTable {
         return queues.isContended(id, nowNs);
     }
 
+    /** Changes {@link LeaseTableConfig#leasesMax}. The next tick recalls a surplus. */
+    public void setLeasesMax(long count) {
+        queues.setLeasesMax(count);
+    }
+
+    /** A tick of a server that has passed on all calls. */
     public void onTick(long nowNs, LeaseEffects out) {
+        onTick(nowNs, nowNs, out);
+    }
+
+    /**
+     * Time has passed.
+     *
+     * @param servedNs the table has seen all calls that arrived before this time. A later renewal
+     *     may still wait (R10)
+     */
+    public void onTick(long nowNs, long servedNs, LeaseEffects out) {
         if (queues.isGrace()) {
             for (LeaseSession s : sessions.values()) {
-                if (s.reclaiming && !s.evicting && nowNs >= reclaimDeadlineNs(s)) {
+                if (s.reclaiming && !s.evicting && servedNs >= reclaimDeadlineNs(s)) {
                     evict(s, "it did not reclaim after the metadata server's restart", out);
                 }
             }
@@ -379,9 +395,9 @@ public final class LeaseTable {
             if (s.evicting) {
                 continue;
             }
-            if (nowNs >= s.silenceDeadlineNs(config)) {
+            if (servedNs >= s.silenceDeadlineNs(config)) {
                 evict(s, s.condemned ? UNRETURNED : "it is silent", out);
-            } else if (nowNs >= s.stallDeadlineNs(config)) {
+            } else if (servedNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
                 // until the last one ends.
                 s.condemned = true;
@@ -396,7 +412,7 @@ public final class LeaseTable {
 
     /** Time of the next {@link #onTick}; {@link Long#MAX_VALUE}: none is needed. */
     public long nextDeadlineNs() {
-        if (queues.leaseCount() > config.leasesMax()) {
+        if (queues.leaseCount() > queues.leasesMax()) {
             return Long.MIN_VALUE;
         }
         long next = Long.MAX_VALUE;

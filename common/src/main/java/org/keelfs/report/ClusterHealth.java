@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.StringJoiner;
 import org.keelfs.base.Plural;
+import org.keelfs.base.StallWatch;
 import org.keelfs.model.NodeId;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
@@ -36,6 +37,9 @@ public record ClusterHealth(StatusReply status) {
 
     /** A follower answers the leader twice a second, also when nothing changes. */
     private static final long MEMBER_SILENT_MS = 3_000;
+
+    /** A leader with such syncs gives way to another server. */
+    private static final long MEMBER_SLOW_MS = 500;
 
     /** A busy leader commits this many entries in some seconds. A sound follower lacks a few. */
     private static final long MEMBER_LAG_ENTRIES = 5_000;
@@ -255,7 +259,9 @@ public record ClusterHealth(StatusReply status) {
 
     /** Whether a metadata server does not answer the leader. */
     public static boolean isSilent(MemberStatus member) {
-        return !member.getLeader() && member.getSilentMs() >= MEMBER_SILENT_MS;
+        return !member.getLeader()
+                && member.getSilentMs()
+                        >= MEMBER_SILENT_MS + Math.min(member.getSyncMs(), StallWatch.STALL_MS);
     }
 
     private void addMembers(List<Concern> all) {
@@ -269,6 +275,16 @@ public record ClusterHealth(StatusReply status) {
                                         Units.time(Duration.ofMillis(member.getSilentMs())),
                                         name);
                 all.add(new Concern("member-silent:" + name, text, Duration.ofMinutes(1)));
+            } else if (member.getSyncMs() >= MEMBER_SLOW_MS) {
+                String how =
+                        member.getSyncMs() >= StallWatch.STALL_MS
+                                ? "has not answered for "
+                                        + Units.time(Duration.ofMillis(member.getSyncMs()))
+                                : "is slow, with %,d ms for an fsync".formatted(member.getSyncMs());
+                String text =
+                        "the disk of metadata server %s %s: check or replace it"
+                                .formatted(name, how);
+                all.add(new Concern("member-slow:" + name, text, Duration.ofMinutes(1)));
             } else if (member.getLagEntries() >= MEMBER_LAG_ENTRIES) {
                 String text =
                         "metadata server %s is %,d log entries behind: if that lasts, look at its disk and network"

@@ -41,12 +41,20 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
 
     /** The services with their log. */
     private record OpenTerm(ServerTerm term, MetadataLog log) {
-        boolean takesCalls() {
-            return !(log instanceof RatisLog replicated) || replicated.isLeading();
+        boolean hasEnded() {
+            return log instanceof RatisLog replicated && replicated.hasEnded();
+        }
+
+        boolean mayServe(long arrivedNs) {
+            return !(log instanceof RatisLog replicated) || replicated.mayServe(arrivedNs);
         }
     }
 
     private final ScheduledExecutorService thread = thread("metadata-leadership");
+    private final ScheduledExecutorService calls = thread("metadata-calls");
+    private final ScheduledExecutorService probing = thread("metadata-disk-probe");
+    private final CallGate gate = new CallGate(calls, this::route);
+    private final DiskProbe disk;
     private final CompletableFuture<Void> removed = new CompletableFuture<>();
     private final ServerParts parts;
     private final MetadataConfig config;
@@ -60,6 +68,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     Leadership(ServerParts parts) throws IOException {
         this.parts = parts;
         this.config = parts.config();
+        this.disk = new DiskProbe(config.dataDir());
         try {
             if (GroupMembership.isWanted(config)) {
                 GroupMembership member = new GroupMembership(parts, setup(), removed);
@@ -82,6 +91,9 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     /** The port is open. */
     void onListening(RpcServer server) {
         listener = server;
+        var _ =
+                probing.scheduleWithFixedDelay(
+                        disk::probe, 0, DiskProbe.PAUSE_MS, TimeUnit.MILLISECONDS);
         var _ = thread.scheduleWithFixedDelay(this::supervise, 0, TICK_MS, TimeUnit.MILLISECONDS);
     }
 
@@ -132,6 +144,7 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                 config.storeBudget(),
                 Leadership::thread,
                 parts.disk()::isFull,
+                disk::syncMs,
                 LastLogError::timeMs,
                 () -> later(this::supervise),
                 parts.onFatal());
@@ -231,8 +244,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
             view.addMembers(self()).setLeader(config.name());
         }
         // Read last: a term that has ended meanwhile must not appear under a new group's id.
-        OpenTerm now = serving;
-        if (now != null && now.takesCalls() && view.getMembersCount() > 0) {
+        OpenTerm now = leading();
+        if (now != null && view.getMembersCount() > 0) {
             view.setIncarnation(now.term.incarnation());
         }
         return view.build();
@@ -249,18 +262,42 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                         .setMember(self())
                         .setLeader(membership == null)
                         .setDiskFull(parts.disk().isFull())
+                        .setSyncMs(disk.syncMs())
                         .setLastErrorMs(LastLogError.timeMs())
                         .build());
     }
 
     @Override
-    public void onRequest(RpcRequest rpc) {
+    public long callDelayNs() {
+        return gate.delayNs();
+    }
+
+    /** The term that takes calls, or null. */
+    private @Nullable OpenTerm leading() {
         OpenTerm now = serving;
+        GroupMembership.Started started = started();
+        return now == null || now.hasEnded() || (started != null && started.raft().isSilent())
+                ? null
+                : now;
+    }
+
+    @Override
+    public void onRequest(RpcRequest rpc) {
+        gate.onRequest(rpc);
+    }
+
+    /** FIND_LEADER waits too. Its caller asks the other servers meanwhile: one of them may lead. */
+    private @Nullable RpcHandler route(long arrivedNs) {
+        OpenTerm now = leading();
+        return now == null || now.mayServe(arrivedNs) ? rpc -> serve(rpc, now) : null;
+    }
+
+    private void serve(RpcRequest rpc, @Nullable OpenTerm now) {
         GroupMembership.Started started = started();
         RpcMethod method = rpc.method();
         if (method == RpcMethod.FIND_LEADER) {
             rpc.reply(view());
-        } else if (now == null || !now.takesCalls()) {
+        } else if (now == null) {
             rpc.fail(RpcStatus.NOT_LEADER, config.name() + " does not lead");
         } else if (method != RpcMethod.ADD_MEMBER && method != RpcMethod.REMOVE_MEMBER) {
             now.term.onRequest(rpc);
@@ -313,6 +350,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
     @Override
     public void close() {
         thread.close();
+        probing.close();
+        calls.shutdown();
         end();
         GroupMembership member = membership;
         GroupMembership.Started started = started();

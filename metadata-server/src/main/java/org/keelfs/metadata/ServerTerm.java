@@ -83,6 +83,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
+import org.keelfs.process.HeapLimit;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
@@ -105,7 +106,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     /** Precision of lease deadlines, ms. Well below the shortest of them. */
     private static final long TICK_MS = 100;
 
-    private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
+    /** With more leases a full collection takes nearly as long as an election timeout. */
+    private static final long LEASES_MAX = 1_000_000;
 
     /** Leases may take a third of the heap. */
     private static final int LEASES_HEAP_SHARE = 3;
@@ -249,7 +251,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var census = new ReplicaCensus(context, nodes, readerThread("metadata-census"));
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
-        var lockTable = new LockTable(LockTableConfig.forHeap(HEAP_BYTES), table);
+        var lockTable = new LockTable(LockTableConfig.forHeap(smallestHeap()), table);
         var locks = new LockDriver(lockTable, sessions, clock, incarnation);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = missedWrites(context, table, lockTable, nodes);
@@ -266,7 +268,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var submits =
                 new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions(log, sessions, leases);
-        startTicks(base, leases::tick, locks::tick);
+        startTicks(base, () -> tickLeases(table, leases), locks::tick);
         IssuedCertificates issued = authority.issued(context);
         var certificates = certificates(context, sessions, leases, issued);
         PeopleService people = people(context, sessions, leases, certificates);
@@ -489,7 +491,24 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 TimeUnit.MILLISECONDS.toNanos(config.abandonMs()),
                 TimeUnit.MILLISECONDS.toNanos(config.renewMs()),
                 config.leasesPerSession(),
-                HEAP_BYTES / LEASES_HEAP_SHARE / LEASE_BYTES);
+                leasesMax());
+    }
+
+    private void tickLeases(LeaseTable table, LeaseDriver leases) {
+        table.setLeasesMax(leasesMax());
+        leases.tick(group.callDelayNs());
+    }
+
+    private long leasesMax() {
+        return Math.min(LEASES_MAX, smallestHeap() / LEASES_HEAP_SHARE / LEASE_BYTES);
+    }
+
+    /** Each successor must have room for what the mounts reclaim. */
+    private long smallestHeap() {
+        return group.status().stream()
+                .mapToLong(member -> (long) member.getHeapMib() << 20)
+                .filter(bytes -> bytes != 0)
+                .reduce(HeapLimit.bytes(), Math::min);
     }
 
     /** Sessions survive a restart of the server. The mounts reclaim their leases themselves. */

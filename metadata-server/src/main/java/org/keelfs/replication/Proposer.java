@@ -19,10 +19,10 @@ import org.keelfs.tables.proto.Rows.RowChange;
  * The leader's side of the replicated log, for one term. Commands change rows in memory, above the
  * committed tables. The changes gather in a layer, and each layer becomes an entry. One entry is on
  * its way at a time. After a failed entry the driver throws the proposer away. Confined to its
- * driver's lock, except for the positions and {@link #isLeading}.
+ * driver's lock, except for the positions and {@link #mayServe}.
  */
 public final class Proposer {
-    /** A leader takes calls for this long after it has sent an entry that was committed. */
+    /** A committed entry covers the calls that arrive up to this long after it was sent. */
     public static final long LEADS_NS = 1_000_000_000L;
 
     /** An idle leader sends an empty entry this often. */
@@ -152,11 +152,12 @@ public final class Proposer {
     }
 
     /**
-     * Whether a recent commit proves that this server leads. Raft's own state proves nothing: a
-     * leader that was stopped still takes itself for one.
+     * Whether a commit proves that this server led at the arrival of a call, or at most {@link
+     * #LEADS_NS} before (R10). Raft's own state proves nothing: a leader that was stopped still
+     * takes itself for one.
      */
-    public boolean isLeading(long nowNs) {
-        return nowNs - leadsUntilNs < 0;
+    public boolean mayServe(long arrivedNs) {
+        return arrivedNs - leadsUntilNs < 0;
     }
 
     /** Time until {@link #next} has an entry, if none is on its way; 0: now. */

@@ -73,16 +73,16 @@ class ProposerTest {
     @Test
     void aServerLeadsOnlyForASecondAfterItSentACommittedEntry() {
         assertEquals(0, sent(0).getRowsCount());
-        assertFalse(proposer.isLeading(0));
+        assertFalse(proposer.mayServe(0));
         proposer.onCommitted();
-        assertTrue(proposer.isLeading(999 * MS));
-        assertFalse(proposer.isLeading(1_000 * MS));
+        assertTrue(proposer.mayServe(999 * MS));
+        assertFalse(proposer.mayServe(1_000 * MS));
 
         assertEquals(0, sent(5_000 * MS).getRowsCount());
-        assertFalse(proposer.isLeading(5_000 * MS));
+        assertFalse(proposer.mayServe(5_000 * MS));
         proposer.onCommitted();
-        assertTrue(proposer.isLeading(5_999 * MS));
-        assertFalse(proposer.isLeading(6_000 * MS));
+        assertTrue(proposer.mayServe(5_999 * MS));
+        assertFalse(proposer.mayServe(6_000 * MS));
     }
 
     @Test

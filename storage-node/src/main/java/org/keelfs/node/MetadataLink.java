@@ -37,7 +37,8 @@ final class MetadataLink implements AutoCloseable {
     /** Metadata servers that start together with this node have a leader within this time. */
     private static final long ELECTION_NS = 60_000_000_000L;
 
-    private static final long CALL_TIMEOUT_MS = 5_000;
+    /** Time for several commits of a server with a slow disk. */
+    private static final long CALL_TIMEOUT_MS = 10_000;
 
     /** Used until the answer to the first registration gives the server's interval. */
     private static final long FIRST_HEARTBEAT_MS = 500;
@@ -309,7 +310,7 @@ final class MetadataLink implements AutoCloseable {
     public void close() {
         stop();
         try {
-            thread.join(2 * CALL_TIMEOUT_MS);
+            thread.join(CALL_TIMEOUT_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -23,10 +23,10 @@ class FailoverSimulatorTest {
     private static final Logger LOG = LoggerFactory.getLogger(FailoverSimulatorTest.class);
 
     /** Each kind of fault is the favourite of one seed. */
-    private static final int QUICK_SEEDS = 12;
+    private static final int QUICK_SEEDS = 14;
 
     /** Each kind of fault is the favourite of ten seeds. */
-    private static final int SEEDS = 120;
+    private static final int SEEDS = 140;
 
     /** Minutes on one core. Some faults of the product have shown in one of 1,000 seeds. */
     private static final int LONG_SEEDS = 4_000;

@@ -259,8 +259,12 @@ public final class LeaseDriver implements LeaseEffects {
         drain();
     }
 
-    /** Handles the deadlines of the table and of waiting calls. */
-    public void tick() {
+    /**
+     * Handles the deadlines of the table and of waiting calls.
+     *
+     * @param callDelayNs how long the oldest call has waited before it reaches the services
+     */
+    public void tick(long callDelayNs) {
         long now = clock.nanoTime();
         if (now - tickedNs > STOOD_STILL_NS) {
             // This server was stopped or busy. Renewals that came meanwhile are still unread.
@@ -278,7 +282,7 @@ public final class LeaseDriver implements LeaseEffects {
             }
         }
         if (now >= judgesFromNs && now >= table.nextDeadlineNs()) {
-            table.onTick(now, this);
+            table.onTick(now, now - callDelayNs, this);
         }
         drain();
     }

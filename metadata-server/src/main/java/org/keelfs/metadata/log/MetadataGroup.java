@@ -11,4 +11,9 @@ public interface MetadataGroup {
 
     /** The state of each member, by name. Only the leader knows that of the others. */
     List<MemberStatus> status();
+
+    /** How long the oldest call has waited for a commit before the services get it (R10), or 0. */
+    default long callDelayNs() {
+        return 0;
+    }
 }

@@ -10,6 +10,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
@@ -47,7 +48,8 @@ import org.keelfs.wire.proto.MetadataProto.RaftRequest;
  * Thread-safe. Calls block.
  */
 public final class RaftLink implements RaftServerRpc {
-    private static final long CALL_MS = 3_000;
+    /** Time for several syncs of a slow disk. A dead connection ends earlier. */
+    private static final long CALL_MS = 6_000;
 
     /** The receiver syncs the whole snapshot before it answers the last part. */
     private static final long SNAPSHOT_CALL_MS = 60_000;
@@ -62,8 +64,9 @@ public final class RaftLink implements RaftServerRpc {
      * The last answer of a follower.
      *
      * @param index of the last entry that it has confirmed
+     * @param state what it says of its disk and its process
      */
-    record Heard(long atNs, long index, boolean diskFull, long lastErrorMs) {}
+    record Heard(long atNs, long index, RaftReply state) {}
 
     private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
     private final Map<String, RpcClient> clients = new ConcurrentHashMap<>();
@@ -73,6 +76,8 @@ public final class RaftLink implements RaftServerRpc {
     private volatile @Nullable RaftPort port;
     private volatile long snapshotSentNs = System.nanoTime() - CATCH_UP_NS;
     private volatile boolean removed;
+    private volatile boolean silent;
+    private final AtomicLong sentIndex = new AtomicLong();
 
     /**
      * Opens the port. It answers when a {@link RaftMember} runs.
@@ -124,17 +129,30 @@ public final class RaftLink implements RaftServerRpc {
         return removed;
     }
 
+    /** A silent member sends no request. It still answers those of the others. */
+    void setSilent(boolean silent) {
+        this.silent = silent;
+    }
+
+    boolean isSilent() {
+        return silent;
+    }
+
+    /** The highest index of an entry that was sent to a follower. */
+    long sentIndex() {
+        return sentIndex.get();
+    }
+
     @Override
     public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
             throws IOException {
         RaftRpcRequestProto header = request.getServerRequest();
+        long last = request.getPreviousLog().getIndex() + request.getEntriesCount();
+        sentIndex.accumulateAndGet(last, Math::max);
         RaftReply answer = call(RaftRequest.Kind.APPEND_ENTRIES, header, request, CALL_MS);
         var reply = AppendEntriesReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
         boolean taken = reply.getResult() == AppendResult.SUCCESS;
-        onHeard(
-                header,
-                answer,
-                taken ? request.getPreviousLog().getIndex() + request.getEntriesCount() : 0);
+        onHeard(header, answer, taken ? last : 0);
         return reply;
     }
 
@@ -158,13 +176,8 @@ public final class RaftLink implements RaftServerRpc {
     private void onHeard(RaftRpcRequestProto header, RaftReply answer, long index) {
         heard.merge(
                 RaftPeerId.valueOf(header.getReplyId()),
-                new Heard(System.nanoTime(), index, answer.getDiskFull(), answer.getLastErrorMs()),
-                (old, now) ->
-                        new Heard(
-                                now.atNs,
-                                Math.max(old.index, now.index),
-                                now.diskFull,
-                                now.lastErrorMs));
+                new Heard(System.nanoTime(), index, answer),
+                (old, now) -> new Heard(now.atNs, Math.max(old.index, now.index), now.state));
     }
 
     @Override
@@ -194,6 +207,9 @@ public final class RaftLink implements RaftServerRpc {
     private RaftReply call(
             RaftRequest.Kind kind, RaftRpcRequestProto header, MessageLite message, long timeoutMs)
             throws IOException {
+        if (silent) {
+            throw new IOException("this server leaves the leadership to others");
+        }
         RaftPeer peer = peers.get(RaftPeerId.valueOf(header.getReplyId()));
         if (peer == null) {
             throw new IOException("no address of " + header.getReplyId().toStringUtf8());
@@ -201,13 +217,20 @@ public final class RaftLink implements RaftServerRpc {
         var request =
                 RaftRequest.newBuilder()
                         .setKind(kind)
+                        .setTakesDiskHangs(true)
                         .setMessage(UnsafeByteOperations.unsafeWrap(message.toByteArray()))
                         .build();
         try {
-            return clients.computeIfAbsent(peer.getAddress(), _ -> connect(peer))
-                    .call(RpcMethod.RAFT, request, timeoutMs)
-                    .thenApply(RaftLink::decode)
-                    .get();
+            RaftReply answer =
+                    clients.computeIfAbsent(peer.getAddress(), _ -> connect(peer))
+                            .call(RpcMethod.RAFT, request, timeoutMs)
+                            .thenApply(RaftLink::decode)
+                            .get();
+            if (answer.getDiskHangs()) {
+                onHeard(header, answer, 0);
+                throw new IOException("the disk of " + peer.getId() + " hangs");
+            }
+            return answer;
         } catch (ExecutionException | RejectedExecutionException e) {
             throw new IOException(peer.getId() + " did not answer", e);
         } catch (InterruptedException e) {

@@ -1,12 +1,15 @@
 package org.keelfs.metadata.raft;
 
+import java.util.function.IntSupplier;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -37,9 +40,11 @@ import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.store.StoreBudget;
 import org.keelfs.namespace.Tables;
+import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.tables.proto.Rows.LogEntry;
 import org.keelfs.wire.proto.MetadataProto.MemberStatus;
 import org.keelfs.wire.proto.MetadataProto.MetadataMember;
+import org.keelfs.wire.proto.MetadataProto.RaftReply;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -47,8 +52,15 @@ import org.slf4j.LoggerFactory;
 public final class RaftMember implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftMember.class);
 
-    /** A leader steps down when an entry takes longer: its own slow disk stops every commit. */
-    private static final long ENTRY_MS = 5_000;
+    /**
+     * A leader steps down when an entry takes longer. A new file of the log takes several syncs.
+     */
+    private static final long ENTRY_MS = 30_000;
+
+    private static final long WATCH_MS = 100;
+
+    /** The heap of release 0.1.0, which does not report it. */
+    private static final int FIXED_HEAP_MIB = 160;
 
     private static final long TRANSFER_MS = 2_000;
 
@@ -68,6 +80,7 @@ public final class RaftMember implements AutoCloseable {
      *
      * @param self with the ports of this start
      * @param threads makes an executor with one thread of this name
+     * @param syncMs the latency of the disk; must not block
      * @param lastErrorMs time of the last error in the log of this server; 0: none
      * @param onRoleChanged must not block
      * @param onFatal called for a failure that the server cannot survive
@@ -79,6 +92,7 @@ public final class RaftMember implements AutoCloseable {
             StoreBudget budget,
             Function<String, ScheduledExecutorService> threads,
             BooleanSupplier isDiskFull,
+            IntSupplier syncMs,
             LongSupplier lastErrorMs,
             Runnable onRoleChanged,
             Consumer<Throwable> onFatal) {}
@@ -93,6 +107,13 @@ public final class RaftMember implements AutoCloseable {
     private final VoteFile vote;
     private final RaftServer server;
     private final RaftServer.Division division;
+
+    /** Never calls the disk, and takes no lock of a thread that does. */
+    private final ScheduledExecutorService watching;
+
+    /** Guarded by itself. */
+    private final SlowLeaderDetector detector = new SlowLeaderDetector(System.nanoTime());
+
     private volatile @Nullable RatisLog log;
     private volatile long electedNs = System.nanoTime();
     private volatile boolean closed;
@@ -121,6 +142,7 @@ public final class RaftMember implements AutoCloseable {
             store.close();
             throw e;
         }
+        watching = setup.threads().apply("raft-watch");
         try {
             server.start();
             division = server.getDivision(group);
@@ -131,7 +153,11 @@ public final class RaftMember implements AutoCloseable {
                     ? damaged(String.valueOf(e.getCause()))
                     : new IOException(e.getMessage(), e);
         }
-        link.serve(new RaftPort(server, storage, vote, setup));
+        var port = new RaftPort(server, storage, vote, setup);
+        link.serve(port);
+        var _ =
+                watching.scheduleWithFixedDelay(
+                        () -> watch(port), WATCH_MS, WATCH_MS, TimeUnit.MILLISECONDS);
     }
 
     /** A member that has lost confirmed entries could elect a leader that lacks them too. */
@@ -258,6 +284,7 @@ public final class RaftMember implements AutoCloseable {
         if (isSelf(peer)) {
             return status.setLeader(division.getInfo().isLeader())
                     .setDiskFull(setup.isDiskFull().getAsBoolean())
+                    .setSyncMs(setup.syncMs().getAsInt())
                     .setLastErrorMs(setup.lastErrorMs().getAsLong())
                     .build();
         }
@@ -267,10 +294,16 @@ public final class RaftMember implements AutoCloseable {
                 Math.min(nowNs - electedNs, heard == null ? Long.MAX_VALUE : nowNs - heard.atNs());
         long lag =
                 division.getRaftLog().getLastCommittedIndex() - (heard == null ? 0 : heard.index());
+        RaftReply state = heard == null ? RaftReply.getDefaultInstance() : heard.state();
         return status.setSilentMs(TimeUnit.NANOSECONDS.toMillis(Math.max(0, silentNs)))
                 .setLagEntries(Math.max(0, lag))
-                .setDiskFull(heard != null && heard.diskFull())
-                .setLastErrorMs(heard == null ? 0 : heard.lastErrorMs())
+                .setDiskFull(state.getDiskFull())
+                .setSyncMs(state.getSyncMs())
+                .setHeapMib(
+                        heard != null && state.getHeapMib() == 0
+                                ? FIXED_HEAP_MIB
+                                : state.getHeapMib())
+                .setLastErrorMs(state.getLastErrorMs())
                 .build();
     }
 
@@ -281,10 +314,7 @@ public final class RaftMember implements AutoCloseable {
     /** Whether the member is this server, or has just answered it. */
     boolean isAlive(RaftPeer peer) {
         RaftLink.Heard heard = link.heard(peer.getId());
-        return isSelf(peer)
-                || (heard != null
-                        && System.nanoTime() - heard.atNs()
-                                < TimeUnit.MILLISECONDS.toNanos(ALIVE_MS));
+        return isSelf(peer) || (heard != null && isRecent(heard) && !heard.state().getDiskHangs());
     }
 
     /** Reads the committed tables, also on a follower. */
@@ -305,6 +335,56 @@ public final class RaftMember implements AutoCloseable {
     /** Whether a leader has answered that this server is no member any more. */
     public boolean isRemoved() {
         return link.isRemoved();
+    }
+
+    /** Whether this server leaves the leadership to others: {@link SlowLeaderDetector}. */
+    public boolean isSilent() {
+        return link.isSilent();
+    }
+
+    private void watch(RaftPort port) {
+        try {
+            Collection<RaftPeer> all = division.getRaftConf().getAllPeers();
+            List<RaftLink.Heard> followers =
+                    division.getInfo().isLeader()
+                            ? all.stream()
+                                    .filter(peer -> !isSelf(peer))
+                                    .map(peer -> link.heard(peer.getId()))
+                                    .filter(Objects::nonNull)
+                                    .toList()
+                            : List.of();
+            long waiting = followers.stream().filter(this::waitsForLeader).count();
+            boolean silent;
+            synchronized (detector) {
+                detector.onTick(2 * waiting > all.size(), port.hearsLeader(), System.nanoTime());
+                silent = detector.isSilent();
+            }
+            boolean begins = silent && !link.isSilent();
+            link.setSilent(silent);
+            int followersMs =
+                    followers.stream().mapToInt(heard -> heard.state().getSyncMs()).max().orElse(0);
+            RaftSettings.allowForSyncs(division, Math.max(setup.syncMs().getAsInt(), followersMs));
+            if (begins) {
+                LOG.warn(
+                        "The disk of {} holds up all commits, so another server is to lead",
+                        setup.dataDir());
+            }
+        } catch (ReflectiveOperationException | RuntimeException e) {
+            if (!closed) {
+                setup.onFatal().accept(e);
+            }
+        }
+    }
+
+    private boolean waitsForLeader(RaftLink.Heard follower) {
+        return follower.index() >= link.sentIndex()
+                && isRecent(follower)
+                && TimeUnit.MILLISECONDS.toNanos(follower.state().getSyncMs())
+                        < SlowLeaderDetector.SLOW_NS;
+    }
+
+    private static boolean isRecent(RaftLink.Heard heard) {
+        return System.nanoTime() - heard.atNs() < TimeUnit.MILLISECONDS.toNanos(ALIVE_MS);
     }
 
     /**
@@ -355,9 +435,18 @@ public final class RaftMember implements AutoCloseable {
                         .setMessage(Message.valueOf(bytes))
                         .setType(RaftClientRequest.writeRequestType())
                         .build();
-        if (!TableMachine.counts(
-                await(server.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
-            throw new IOException("its term is over");
+        synchronized (detector) {
+            detector.onSent();
+        }
+        try {
+            if (!TableMachine.counts(
+                    await(server.submitClientRequestAsync(request), ENTRY_MS).getMessage())) {
+                throw new IOException("its term is over");
+            }
+        } finally {
+            synchronized (detector) {
+                detector.onEnded();
+            }
         }
     }
 
@@ -427,7 +516,11 @@ public final class RaftMember implements AutoCloseable {
                         each ->
                                 each.getValue().getLagEntries() <= SUCCESSOR_LAG_MAX
                                         && (mayBeFull || !each.getValue().getDiskFull()))
-                .min(Comparator.comparing(each -> each.getValue().getSilentMs()))
+                .min(
+                        Comparator.comparing(
+                                each ->
+                                        each.getValue().getSilentMs()
+                                                + each.getValue().getSyncMs()))
                 .map(Map.Entry::getKey)
                 .orElse(null);
     }
@@ -462,6 +555,7 @@ public final class RaftMember implements AutoCloseable {
     @Override
     public void close() throws IOException {
         closed = true;
+        var _ = watching.shutdownNow();
         RatisLog own = log;
         if (own != null) {
             own.end("it stops");

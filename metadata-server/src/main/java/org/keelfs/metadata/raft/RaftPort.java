@@ -1,5 +1,6 @@
 package org.keelfs.metadata.raft;
 
+import java.util.function.IntSupplier;
 import com.google.protobuf.UnsafeByteOperations;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -19,6 +20,7 @@ import org.apache.ratis.proto.RaftProtos.StartLeaderElectionRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.StallWatch;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -27,6 +29,9 @@ import org.keelfs.wire.proto.MetadataProto.RaftRequest;
 
 /** Passes the messages of other members to Ratis. Thread-safe. */
 final class RaftPort implements RpcHandler, AutoCloseable {
+    /** A leader sends at least one message in this time. */
+    private static final long HEARD_NS = 1_000_000_000L;
+
     /** Entries and snapshots keep their order. A vote does not wait for their disk. */
     private final ExecutorService entries;
 
@@ -35,8 +40,10 @@ final class RaftPort implements RpcHandler, AutoCloseable {
     private final Path storage;
     private final VoteFile vote;
     private final BooleanSupplier isDiskFull;
+    private final IntSupplier syncMs;
     private final LongSupplier lastErrorMs;
     private volatile long syncedTerm = -1;
+    private volatile long leaderHeardNs = System.nanoTime() - HEARD_NS;
 
     /**
      * @param storage Ratis' directory of the group
@@ -46,6 +53,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         this.server = server;
         this.storage = storage;
         this.isDiskFull = setup.isDiskFull();
+        this.syncMs = setup.syncMs();
         this.lastErrorMs = setup.lastErrorMs();
         this.entries = setup.threads().apply("raft-entries");
         this.votes = setup.threads().apply("raft-votes");
@@ -57,11 +65,31 @@ final class RaftPort implements RpcHandler, AutoCloseable {
         boolean ordered =
                 request.getKind() == RaftRequest.Kind.APPEND_ENTRIES
                         || request.getKind() == RaftRequest.Kind.INSTALL_SNAPSHOT;
+        if (ordered) {
+            leaderHeardNs = System.nanoTime();
+        }
+        if (request.getTakesDiskHangs() && syncMs.getAsInt() >= StallWatch.STALL_MS) {
+            rpc.reply(state().setDiskHangs(true).build());
+            return;
+        }
         try {
             (ordered ? entries : votes).execute(() -> answer(rpc, request));
         } catch (RejectedExecutionException e) {
             rpc.fail(RpcStatus.UNREACHABLE, "this metadata server stops");
         }
+    }
+
+    /** Whether another server has just acted as the leader. */
+    boolean hearsLeader() {
+        return System.nanoTime() - leaderHeardNs < HEARD_NS;
+    }
+
+    /** Does not call the disk. */
+    private RaftReply.Builder state() {
+        return RaftReply.newBuilder()
+                .setSyncMs(syncMs.getAsInt())
+                .setHeapMib((int) (Runtime.getRuntime().maxMemory() >> 20))
+                .setLastErrorMs(lastErrorMs.getAsLong());
     }
 
     private void answer(RpcRequest rpc, RaftRequest request) {
@@ -71,10 +99,8 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             }
             byte[] reply = handle(rpc, request).toByteArray();
             rpc.reply(
-                    RaftReply.newBuilder()
-                            .setMessage(UnsafeByteOperations.unsafeWrap(reply))
+                    state().setMessage(UnsafeByteOperations.unsafeWrap(reply))
                             .setDiskFull(isDiskFull.getAsBoolean())
-                            .setLastErrorMs(lastErrorMs.getAsLong())
                             .build());
         } catch (IOException | RuntimeException e) {
             rpc.fail(RpcStatus.FAILED, e.getClass().getSimpleName());

@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.RaftServerConfigKeys.Log;
 import org.apache.ratis.server.RaftServerConfigKeys.Rpc;
@@ -19,6 +20,14 @@ final class RaftSettings {
     /** A follower that misses fewer entries than this gets them without a snapshot. */
     private static final int ENTRIES_KEPT = 64;
 
+    /** The upper bound of the election timeout, with quick disks and with the slowest. */
+    private static final long ELECTION_MS = 1_500;
+
+    private static final long ELECTION_MS_MAX = 30_000;
+
+    /** A vote takes three syncs in a row. Most random timeouts have to be longer. */
+    private static final int SYNCS_PER_ELECTION = 8;
+
     private RaftSettings() {}
 
     static RaftProperties of(Path directory) {
@@ -32,7 +41,7 @@ final class RaftSettings {
         RaftServerConfigKeys.RetryCache.setExpiryTime(all, ms(1_000));
         RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(all, ms(2_000));
         Rpc.setTimeoutMin(all, ms(1_000));
-        Rpc.setTimeoutMax(all, ms(1_500));
+        Rpc.setTimeoutMax(all, ms(ELECTION_MS));
         Rpc.setFirstElectionTimeoutMin(all, ms(150));
         Rpc.setFirstElectionTimeoutMax(all, ms(300));
         Rpc.setSleepTime(all, ms(100));
@@ -57,6 +66,22 @@ final class RaftSettings {
         Log.setPurgePreservationLogNum(all, ENTRIES_KEPT);
         RaftServerConfigKeys.Snapshot.setTriggerWhenStopEnabled(all, false);
         return all;
+    }
+
+    /**
+     * Stretches the election timeout for slow disks. Otherwise no vote would arrive in time, and a
+     * leader would take slow followers for dead. Ratis reads the timeout at each use, but has no
+     * method to change it.
+     */
+    static void allowForSyncs(RaftServer.Division division, long syncMs)
+            throws ReflectiveOperationException {
+        long wantedMs = Math.clamp(SYNCS_PER_ELECTION * syncMs, ELECTION_MS, ELECTION_MS_MAX);
+        var properties = division.properties();
+        if (properties.maxRpcTimeoutMs() != wantedMs) {
+            var field = properties.getClass().getDeclaredField("rpcTimeoutMax");
+            field.setAccessible(true);
+            field.set(properties, ms(wantedMs));
+        }
     }
 
     private static TimeDuration ms(long count) {

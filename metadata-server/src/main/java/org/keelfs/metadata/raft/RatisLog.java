@@ -92,9 +92,9 @@ public final class RatisLog implements MetadataLog {
         return term;
     }
 
-    /** Whether a recent commit proves that this server leads. */
-    public boolean isLeading() {
-        return !ended && proposer.isLeading(System.nanoTime());
+    /** See {@link Proposer#mayServe}. */
+    public boolean mayServe(long arrivedNs) {
+        return !ended && proposer.mayServe(arrivedNs);
     }
 
     public boolean hasEnded() {

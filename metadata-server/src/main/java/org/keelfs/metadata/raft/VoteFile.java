@@ -25,6 +25,9 @@ final class VoteFile {
     private final Path beside;
     private final Consumer<Throwable> onFatal;
 
+    /** Whether the second name is durable. */
+    private boolean synced;
+
     /**
      * @param storage Ratis' directory of the group
      */
@@ -56,6 +59,7 @@ final class VoteFile {
      */
     synchronized void keep() throws IOException {
         if (!Files.exists(kept) || !Files.isSameFile(current, kept)) {
+            synced = false;
             linkBeside(current);
             if (Files.size(beside) == 0) {
                 // Ratis goes on with a term that only its memory has, and does not write it again.
@@ -67,7 +71,10 @@ final class VoteFile {
             }
             Files.move(beside, kept, StandardCopyOption.ATOMIC_MOVE);
         }
-        AtomicFile.fsync(directory);
+        if (!synced) {
+            AtomicFile.fsync(directory);
+            synced = true;
+        }
     }
 
     /** A hard link needs no block of a full disk. Ratis never changes a file in place. */

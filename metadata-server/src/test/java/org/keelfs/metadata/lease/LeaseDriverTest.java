@@ -112,15 +112,15 @@ final class LeaseDriverTest {
         assertNotNull(held);
         leases.request(
                 WAITING, List.of(LeaseNeed.read(FILE)), new Waiting(Long.MAX_VALUE, _ -> {}));
-        leases.tick();
+        leases.tick(0);
 
         now += 60 * SECOND;
-        leases.tick();
+        leases.tick(0);
         assertTrue(leases.renew(HOLDER, 1, false), "the renewal that waited to be read");
         var _ =
                 leases.giveBack(
                         HOLDER, FILE, new LeaseReturn(held.generation(), LeaseMode.NONE, false));
-        leases.tick();
+        leases.tick(0);
         assertEquals(List.of(), evicted);
     }
 
@@ -134,7 +134,7 @@ final class LeaseDriverTest {
         leases.request(WAITING, command, new Waiting(now, notDurable::add));
         assertEquals(1, notDurable.size());
 
-        leases.tick();
+        leases.tick(0);
         notDurable.forEach(leases::applied);
         assertNotNull(leases.tryGrant(HOLDER, FILE, LeaseMode.READ));
     }

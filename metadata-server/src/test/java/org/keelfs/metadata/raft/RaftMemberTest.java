@@ -111,7 +111,8 @@ class RaftMemberTest {
     void aLeaderWithoutAMajorityCommitsNothingAndStopsLeading() throws IOException {
         second.close();
         CompletableFuture<Boolean> lost = log.submitSynced(new Put(2, 1, 0));
-        await().atMost(Duration.ofNanos(2 * Proposer.LEADS_NS)).until(() -> !log.isLeading());
+        await().atMost(Duration.ofNanos(2 * Proposer.LEADS_NS))
+                .until(() -> !log.mayServe(System.nanoTime()));
         await().atMost(PATIENCE).until(lost::isDone);
         assertTrue(lost.isCompletedExceptionally() && log.hasEnded());
         assertEquals(1, volumes(first));

@@ -104,6 +104,7 @@ final class TestMember implements AutoCloseable {
                         _ -> Executors.newSingleThreadScheduledExecutor(),
                         () -> false,
                         () -> 0,
+                        () -> 0,
                         () -> {},
                         onFatal);
         try {

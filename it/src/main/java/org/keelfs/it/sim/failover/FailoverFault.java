@@ -12,6 +12,10 @@ public enum FailoverFault {
     ELECTION(false),
     /** No entry is committed. */
     SLOW_DISK(false),
+    /** Each sync of one server takes up to 1.5 s. */
+    SLOW_LEADER_DISK(false),
+    /** No sync of one server ends. It may be deposed meanwhile. */
+    HUNG_LEADER_DISK(false),
     KILL_MOUNT(true),
     STOP_MOUNT(true),
     /** A mount reaches no server, and so misses an election. */

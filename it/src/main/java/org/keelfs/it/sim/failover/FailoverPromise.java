@@ -8,6 +8,10 @@ public enum FailoverPromise {
     COMMANDS_APPLY_ONCE,
     /** No mount reads stale state under a lease, and no two mounts use conflicting leases. */
     CACHES_ARE_COHERENT,
+    /**
+     * A server serves no call that arrives more than a second after the election of another (R10).
+     */
+    ONLY_A_LEADER_SERVES,
     /** A mount that reaches the servers keeps its session and its leases. */
     LEASES_SURVIVE,
     /** No epoch, and no number of an inode, a chunk or a session is used twice. */

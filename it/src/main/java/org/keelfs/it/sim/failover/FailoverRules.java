@@ -7,6 +7,7 @@ import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.replication.Applier;
+import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.tables.KeySpace;
@@ -52,12 +53,18 @@ public class FailoverRules {
     }
 
     /**
-     * Whether a server with a term takes a call.
+     * Whether a server with a term serves a call now.
      *
-     * @param leads whether a recent commit proves its leadership
+     * @param proven whether a commit proves that the server led at the call's arrival
+     * @param hasCommitted whether any commit has ended since that arrival
      */
-    public boolean takes(RpcMethod method, boolean leads) {
-        return leads;
+    public boolean takes(RpcMethod method, boolean proven, boolean hasCommitted) {
+        return proven;
+    }
+
+    /** The detector of a server that starts. */
+    public SlowLeaderDetector detector(long nowNs) {
+        return new SlowLeaderDetector(nowNs);
     }
 
     /** Applies a committed entry. Returns whether the entry counts. */

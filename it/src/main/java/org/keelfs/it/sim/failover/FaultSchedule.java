@@ -81,6 +81,13 @@ final class FaultSchedule {
             }
             case ELECTION -> raft.elect();
             case SLOW_DISK -> raft.stallCommits(ns / 3);
+            case SLOW_LEADER_DISK -> server.slowDisk(scheduler.between(200 * MS, 1_500 * MS), ns);
+            case HUNG_LEADER_DISK -> {
+                server.slowDisk(ns, ns);
+                if (scheduler.chance(25)) {
+                    scheduler.after(scheduler.between(0, 1_000 * MS), 0, raft::elect);
+                }
+            }
             case KILL_MOUNT -> run.restartMount(mount);
             case STOP_MOUNT -> mount.stop(ns);
             case CUT_MOUNT -> {

@@ -20,7 +20,7 @@ import org.keelfs.wire.proto.MetadataProto.FindLeaderRequest;
 final class SimLeaderLink {
     private static final long SILENCE_NS = 1_000 * MS;
     private static final long SEARCH_NS = 200 * MS;
-    private static final long FIND_TIMEOUT_MS = 1_000;
+    private static final long FIND_TIMEOUT_MS = 5_000;
 
     private final FailoverRun run;
     private final SimPeer.Party party;

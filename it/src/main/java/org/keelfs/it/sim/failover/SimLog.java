@@ -27,7 +27,7 @@ import org.keelfs.tables.proto.Rows.RowChange;
  */
 final class SimLog implements MetadataLog {
     /** The leader steps down when an entry takes this long. */
-    private static final long ENTRY_TIMEOUT_NS = 5_000 * MS;
+    private static final long ENTRY_TIMEOUT_NS = 30_000 * MS;
 
     private static final long TICK_NS = 25 * MS;
     private static final long HELD_UP_MAX_NS = 3_000 * MS;
@@ -76,8 +76,8 @@ final class SimLog implements MetadataLog {
         return server.host.nanoTime();
     }
 
-    boolean isLeading() {
-        return !ended && proposer.isLeading(nowNs());
+    boolean mayServe(long arrivedNs) {
+        return proposer.mayServe(arrivedNs);
     }
 
     /** The rows of the entry that is on its way. */
@@ -99,6 +99,7 @@ final class SimLog implements MetadataLog {
         if (entry != null) {
             inFlight = entry;
             sentNs = nowNs();
+            server.onSent();
             boolean heldUp = run.isFaulty() && run.scheduler.below(1_000) < 2;
             long delayNs = run.scheduler.between(0, heldUp ? HELD_UP_MAX_NS : MS);
             server.host.after(delayNs, () -> server.raft.append(server, entry));

@@ -31,6 +31,10 @@ final class SimRaft {
     final List<Entry> committed = new ArrayList<>();
     private final FailoverRun run;
     private final List<Entry> uncommitted = new ArrayList<>();
+
+    /** The time of each election, from term 1 on. */
+    private final List<Long> electedNs = new ArrayList<>();
+
     private @Nullable SimServer leader;
     private long term;
     private long electionNs;
@@ -54,6 +58,23 @@ final class SimRaft {
         return server.equals(leader);
     }
 
+    /** Whether a majority hears from a leader. */
+    boolean isLed() {
+        return leader != null && !leader.isSilent() && inTouch().contains(leader);
+    }
+
+    /** Whether followers with quick disks are a majority, and have all entries of this leader. */
+    boolean waitsFor(SimServer server) {
+        long quick =
+                inTouch().stream().filter(each -> !isLeader(each) && !each.hasSlowDisk()).count();
+        return isLeader(server) && isLed() && uncommitted.isEmpty() && 2 * quick > servers.size();
+    }
+
+    /** Time since the election that has ended this term, or 0. */
+    long deposedNs(long ofTerm) {
+        return ofTerm < term ? run.scheduler.nowNs() - electedNs.get((int) ofTerm) : 0;
+    }
+
     private List<SimServer> inTouch() {
         List<SimServer> up = servers.stream().filter(SimServer::isInTouch).toList();
         return 2 * up.size() > servers.size() ? up : List.of();
@@ -61,7 +82,7 @@ final class SimRaft {
 
     private void tick() {
         long nowNs = run.scheduler.nowNs();
-        if (leader != null && inTouch().contains(leader)) {
+        if (isLed()) {
             electionNs = nowNs + run.scheduler.between(ELECTION_MIN_NS, ELECTION_MAX_NS);
             commit();
         } else if (nowNs >= electionNs) {
@@ -71,12 +92,14 @@ final class SimRaft {
 
     /** Also without a timeout: a leader may hand over, or lose its followers for no reason. */
     void elect() {
-        List<SimServer> candidates = inTouch();
+        List<SimServer> candidates =
+                inTouch().stream().filter(server -> !server.isSilent()).toList();
         if (candidates.isEmpty()) {
             return;
         }
         leader = run.pick(candidates);
         term++;
+        electedNs.add(run.scheduler.nowNs());
         int kept = run.scheduler.below(uncommitted.size() + 1);
         run.counts.lostEntries += uncommitted.size() - kept;
         run.counts.lateEntries += kept;
@@ -110,7 +133,7 @@ final class SimRaft {
 
     private void commit() {
         List<SimServer> reached = inTouch();
-        if (leader != null && reached.contains(leader) && run.scheduler.nowNs() >= stalledUntilNs) {
+        if (isLed() && run.scheduler.nowNs() >= stalledUntilNs) {
             committed.addAll(uncommitted);
             uncommitted.clear();
             for (SimServer server : reached) {

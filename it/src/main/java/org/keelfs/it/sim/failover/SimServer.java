@@ -3,7 +3,11 @@ package org.keelfs.it.sim.failover;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Invariant;
 import org.keelfs.replication.Applier;
+import org.keelfs.replication.CallQueue;
+import org.keelfs.replication.Proposer;
+import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
@@ -21,6 +25,8 @@ final class SimServer {
 
     /** Chance that a deposed leader notices a message of the new one. */
     private static final int NOTICE_PERCENT = 10;
+
+    private static final long WATCH_NS = 100 * SimHost.MS;
 
     /** Tables, and the number of entries that they have. */
     private record Snapshot(SimRows rows, int index) {}
@@ -40,6 +46,16 @@ final class SimServer {
     private int indexOfRows;
     private long awayUntilNs;
     private boolean down;
+    private CallQueue<RpcRequest> calls = new CallQueue<>();
+    private SlowLeaderDetector detector;
+    private long syncNs;
+    private long slowUntilNs;
+
+    /** When the slow disk has this leader's last entry; 0: no slow sync runs. */
+    private long syncedNs;
+
+    /** End of the last commit, by this host's clock. */
+    private long committedNs;
 
     /** The latest term of this process. It may have ended. */
     private @Nullable SimTerm term;
@@ -52,6 +68,8 @@ final class SimServer {
         this.snapshot = new Snapshot(first, 0);
         this.rows = first.copy();
         this.applier = new Applier(rows);
+        this.detector = run.rules.detector(host.nanoTime());
+        host.every(WATCH_NS, this::watch);
     }
 
     SimRows rows() {
@@ -77,8 +95,47 @@ final class SimServer {
         awayUntilNs = Math.max(awayUntilNs, run.scheduler.nowNs() + durationNs);
     }
 
+    /** Each sync takes this long, or until the disk is well again. */
+    void slowDisk(long eachNs, long durationNs) {
+        syncNs = eachNs;
+        slowUntilNs = run.scheduler.nowNs() + durationNs;
+    }
+
+    boolean hasSlowDisk() {
+        return run.scheduler.nowNs() < slowUntilNs;
+    }
+
+    boolean isSilent() {
+        return detector.isSilent();
+    }
+
+    long callDelayNs() {
+        return calls.delayNs(host.nanoTime());
+    }
+
+    /** This leader has sent an entry. */
+    void onSent() {
+        detector.onSent();
+        syncedNs = hasSlowDisk() ? Math.min(slowUntilNs, run.scheduler.nowNs() + syncNs) : 0;
+    }
+
+    private void watch() {
+        detector.onTick(raft.waitsFor(this), isInTouch() && raft.isLed(), host.nanoTime());
+        drain();
+    }
+
     void catchUp() {
         SimTerm running = term();
+        if (run.scheduler.nowNs() < syncedNs) {
+            return;
+        }
+        if (running != null
+                && syncedNs != 0
+                && !isCaughtUp()
+                && raft.committed.get(index).term() == running.log.term) {
+            // The followers have answered long ago. Another server may lead by now.
+            apply(raft.committed.get(index++));
+        }
         if (running != null && running.log.term < raft.term()) {
             if (!run.scheduler.chance(NOTICE_PERCENT)) {
                 return;
@@ -106,7 +163,10 @@ final class SimServer {
         if (changes == null && raft.isLeader(this) && entry.term() == raft.term()) {
             beginTerm(entry.term());
         } else if (counts && running != null) {
+            detector.onEnded();
+            committedNs = host.nanoTime();
             running.log.onCommitted();
+            drain();
         }
     }
 
@@ -129,6 +189,7 @@ final class SimServer {
     private void endTerm() {
         if (term != null && !term.isEnded()) {
             term.end();
+            detector.onEnded();
             connections.forEach(SimPeer::close);
             connections.clear();
         }
@@ -157,6 +218,9 @@ final class SimServer {
         }
         index = snapshot.index();
         applier = new Applier(rows);
+        calls = new CallQueue<>();
+        detector = run.rules.detector(host.nanoTime());
+        host.every(WATCH_NS, this::watch);
     }
 
     /** A dead server refuses the connection. */
@@ -171,13 +235,39 @@ final class SimServer {
     }
 
     private void onRequest(RpcRequest rpc) {
-        SimTerm running = term();
-        long incarnation = running == null ? 0 : running.incarnation();
-        boolean leads = running != null && running.log.isLeading();
+        Invariant.check(calls.offer(rpc, host.nanoTime()), "few calls wait");
+        drain();
+    }
+
+    private void drain() {
+        while (!calls.isEmpty()) {
+            RpcRequest rpc = calls.first().call();
+            long arrivedNs = calls.first().arrivedNs();
+            SimTerm running =
+                    term() instanceof SimTerm begun && begun.incarnation() != 0 && !isSilent()
+                            ? begun
+                            : null;
+            if (running != null
+                    && !run.rules.takes(
+                            rpc.method(),
+                            running.log.mayServe(arrivedNs),
+                            committedNs > arrivedNs)) {
+                return;
+            }
+            calls.remove();
+            serve(rpc, running, host.nanoTime() - arrivedNs);
+        }
+    }
+
+    private void serve(RpcRequest rpc, @Nullable SimTerm running, long waitedNs) {
         if (rpc.method() == RpcMethod.FIND_LEADER) {
             var view = FindLeaderReply.newBuilder().setGroup(raft.group);
-            rpc.reply(view.setIncarnation(leads ? incarnation : 0).build());
-        } else if (running != null && incarnation != 0 && run.rules.takes(rpc.method(), leads)) {
+            rpc.reply(view.setIncarnation(running == null ? 0 : running.incarnation()).build());
+        } else if (running != null) {
+            run.checker.require(
+                    raft.deposedNs(running.log.term) - waitedNs <= Proposer.LEADS_NS,
+                    FailoverPromise.ONLY_A_LEADER_SERVES,
+                    () -> host.name + " serves " + rpc.method() + " long after its term");
             run.counts.deposedCalls += running.log.term < raft.term() ? 1 : 0;
             running.onRequest(rpc);
         } else {

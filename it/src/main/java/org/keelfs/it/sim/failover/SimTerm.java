@@ -158,7 +158,12 @@ final class SimTerm implements RpcHandler {
                 () -> List.copyOf(sessions.all()).forEach(s -> leases.evictNow(s.id(), "restored"));
         var marks =
                 new LogMarks(log, clock, nodes, epochs, keys, HEARTBEAT_NS, endSessions, () -> {});
-        ticks.addAll(List.of(leases::tick, layouts::tick, removals::tick, healer::tick));
+        ticks.addAll(
+                List.of(
+                        () -> leases.tick(server.callDelayNs()),
+                        layouts::tick,
+                        removals::tick,
+                        healer::tick));
         var terms = new SessionService.Terms(server.leaseTermMs, renewMs(), incarnation);
         var sessionService =
                 new SessionService(context, sessions, terms, ends, leases, layouts, DISK);

@@ -36,7 +36,15 @@ public enum FailoverMutant {
             FailoverFault.CUT_SERVER_FROM_PEERS,
             () -> LogMutants.with(LogMutants.DropsEarly::new)),
     RENEWS_WITHOUT_RECENT_COMMIT(
-            CACHES_ARE_COHERENT, FailoverFault.SPLIT, TermMutants.RenewsWithoutCommit::new),
+            FailoverPromise.ONLY_A_LEADER_SERVES,
+            FailoverFault.SPLIT,
+            TermMutants.RenewsWithoutCommit::new),
+    SERVES_AFTER_ANY_COMMIT(
+            FailoverPromise.ONLY_A_LEADER_SERVES,
+            FailoverFault.HUNG_LEADER_DISK,
+            TermMutants.ServesAfterAnyCommit::new),
+    STAYS_SILENT(
+            FailoverPromise.PROGRESS, FailoverFault.HUNG_LEADER_DISK, TermMutants.StaysSilent::new),
     KEEPS_LAYERS_OF_EARLIER_TERM(
             TABLES_ARE_EQUAL, FailoverFault.CUT_SERVER_FROM_PEERS, TermMutants.KeepsLayers::new),
     KEEPS_LEASES_OF_EARLIER_TERM(

@@ -9,6 +9,7 @@ import org.keelfs.metadata.session.Sessions;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.replication.Applier;
+import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.tables.Family;
@@ -56,8 +57,29 @@ final class TermMutants {
     /** A renewal needs no recent commit. */
     static final class RenewsWithoutCommit extends FailoverRules {
         @Override
-        public boolean takes(RpcMethod method, boolean leads) {
-            return leads || method == RpcMethod.RENEW;
+        public boolean takes(RpcMethod method, boolean proven, boolean hasCommitted) {
+            return proven || method == RpcMethod.RENEW;
+        }
+    }
+
+    /** An entry that was sent long before a call releases it. */
+    static final class ServesAfterAnyCommit extends FailoverRules {
+        @Override
+        public boolean takes(RpcMethod method, boolean proven, boolean hasCommitted) {
+            return proven || hasCommitted;
+        }
+    }
+
+    /** A leader that has fallen silent stays so. */
+    static final class StaysSilent extends FailoverRules {
+        @Override
+        public SlowLeaderDetector detector(long nowNs) {
+            return new SlowLeaderDetector(nowNs) {
+                @Override
+                protected boolean endsSilence(long atNs) {
+                    return false;
+                }
+            };
         }
     }
 

@@ -1,0 +1,99 @@
+package org.keelfs.metadata;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongFunction;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.replication.CallQueue;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcHandler;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcStatus;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Drives the {@link CallQueue} of a server. Thread-safe; never waits for the disk. */
+final class CallGate implements RpcHandler {
+    private static final Logger LOG = LoggerFactory.getLogger(CallGate.class);
+
+    /** Pause between two looks at a waiting call. Calls wait only for commits of half a second. */
+    private static final long LOOK_MS = 10;
+
+    @GuardedBy("this")
+    private final CallQueue<RpcRequest> queue = new CallQueue<>();
+
+    private final ScheduledExecutorService thread;
+    private final LongFunction<@Nullable RpcHandler> route;
+
+    /**
+     * @param route the handler of a call with this time of arrival; null while the call has to wait
+     */
+    CallGate(ScheduledExecutorService thread, LongFunction<@Nullable RpcHandler> route) {
+        this.thread = thread;
+        this.route = route;
+    }
+
+    @Override
+    public void onRequest(RpcRequest rpc) {
+        RpcHandler handler;
+        synchronized (this) {
+            long nowNs = System.nanoTime();
+            boolean first = queue.isEmpty();
+            handler = first ? route.apply(nowNs) : null;
+            if (handler == null && !queue.offer(rpc, nowNs)) {
+                throw new RpcException(RpcStatus.BUSY, "too many calls wait for a slow commit");
+            }
+            if (handler == null && first) {
+                drainLater();
+            }
+        }
+        if (handler != null) {
+            handler.onRequest(rpc);
+        }
+    }
+
+    /** See {@link CallQueue#delayNs}. */
+    synchronized long delayNs() {
+        return queue.delayNs(System.nanoTime());
+    }
+
+    private void drainLater() {
+        try {
+            var _ = thread.schedule(this::drain, LOOK_MS, TimeUnit.MILLISECONDS);
+        } catch (RejectedExecutionException _) {
+            LOG.debug("Calls end with their connections: the server stops");
+        }
+    }
+
+    private void drain() {
+        for (boolean more = true; more; ) {
+            CallQueue.QueuedCall<RpcRequest> first;
+            synchronized (this) {
+                first = queue.first();
+            }
+            RpcHandler handler = route.apply(first.arrivedNs());
+            if (handler == null) {
+                drainLater();
+                return;
+            }
+            pass(first.call(), handler);
+            synchronized (this) {
+                queue.remove();
+                more = !queue.isEmpty();
+            }
+        }
+    }
+
+    private static void pass(RpcRequest rpc, RpcHandler handler) {
+        try {
+            handler.onRequest(rpc);
+        } catch (RpcException e) {
+            rpc.fail(e.status(), String.valueOf(e.getMessage()));
+        } catch (RuntimeException e) {
+            LOG.error("{} failed", rpc.method(), e);
+            rpc.fail(RpcStatus.FAILED, "a bug; the server's log says more");
+        }
+    }
+}
