@@ -2,7 +2,10 @@ package org.keelfs.register;
 
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Invariant;
 import org.keelfs.model.ChunkId;
@@ -24,6 +27,9 @@ public final class FixTransfer {
 
     /** Sectors that may be fetched in vain to save a request. */
     private static final int GAP_SECTORS = 8;
+
+    /** FETCHes and STAGEs in flight. The STAGEs share the syncs of the target. */
+    private static final int STEPS_MAX = 8;
 
     /** A replica to copy from, and its timestamps. */
     public record Source(NodeId node, StampMap stamps) {}
@@ -58,9 +64,13 @@ public final class FixTransfer {
     private final RequestTable requests;
     private final ArrayDeque<Need> needs = new ArrayDeque<>();
     private final List<ValueRun> batch = new ArrayList<>();
+    private final List<RegisterRequest> batchFetches = new ArrayList<>();
+    private final Map<RegisterRequest, Need> fetching = new LinkedHashMap<>();
+    private final List<StagedStep> staging = new ArrayList<>();
     private int batchSectors;
     private Digest digest;
-    private @Nullable Need fetching;
+    private boolean installing;
+    private boolean targetFull;
     private @Nullable Result result;
 
     /** Runs to be fetched in one request from one source; without a source they carry no bytes. */
@@ -69,6 +79,9 @@ public final class FixTransfer {
             return SectorRun.between(wanted.getFirst().run().first(), wanted.getLast().run().end());
         }
     }
+
+    /** A STAGE in flight, and the FETCHes whose answers have its bytes. */
+    private record StagedStep(RegisterRequest stage, List<RegisterRequest> fetches) {}
 
     private FixTransfer(
             RegisterRequest.Probe in,
@@ -191,28 +204,57 @@ public final class FixTransfer {
     }
 
     private void advance(long nowNs, RoundEffects<?> out) {
-        while (result == null) {
+        // The steps have different sectors, so their order does not matter.
+        while (result == null && !installing) {
+            int steps = fetching.size() + staging.size();
             if (batchSectors >= STEP_SECTORS || batch.size() >= STEP_FIXES) {
-                var fixes = List.copyOf(batch);
-                requests.ask(target, new RegisterRequest.Stage(chunk, epoch, fixes), nowNs, out);
-                return;
-            }
-            var need = needs.poll();
-            if (need == null) {
+                stage(nowNs, out);
+            } else if (steps == 0 && needs.isEmpty()) {
                 install(nowNs, out);
+            } else if (steps >= STEPS_MAX || needs.isEmpty()) {
                 return;
+            } else {
+                begin(needs.remove(), nowNs, out);
             }
-            if (need.source != null) {
-                fetching = need;
-                var fetch = new RegisterRequest.Fetch(chunk, epoch, need.span());
-                requests.ask(need.source, fetch, nowNs, out);
-                return;
-            }
-            need.wanted.forEach(stamp -> fix(new ValueRun(stamp.run(), stamp.timestamp(), null)));
         }
     }
 
+    private void begin(Need need, long nowNs, RoundEffects<?> out) {
+        if (need.source == null) {
+            need.wanted.forEach(stamp -> fix(new ValueRun(stamp.run(), stamp.timestamp(), null)));
+        } else {
+            var fetch = new RegisterRequest.Fetch(chunk, epoch, need.span());
+            fetching.put(fetch, need);
+            requests.ask(need.source, fetch, nowNs, out);
+        }
+    }
+
+    private void stage(long nowNs, RoundEffects<?> out) {
+        var stage = new RegisterRequest.Stage(chunk, epoch, List.copyOf(batch));
+        staging.add(new StagedStep(stage, List.copyOf(batchFetches)));
+        batch.clear();
+        batchFetches.clear();
+        batchSectors = 0;
+        requests.ask(target, stage, nowNs, out);
+    }
+
+    private void onStaged(RegisterRequest stage, RoundEffects<?> out) {
+        for (var steps = staging.iterator(); steps.hasNext(); ) {
+            StagedStep step = steps.next();
+            if (step.stage.equals(stage)) {
+                step.fetches.forEach(out::release);
+                steps.remove();
+            }
+        }
+    }
+
+    /** Whether the target has refused bytes for lack of room. The transfer goes on trying. */
+    public boolean isTargetFull() {
+        return targetFull && result == null;
+    }
+
     private void install(long nowNs, RoundEffects<?> out) {
+        installing = true;
         Invariant.check(
                 wanted == null || wanted.equals(digest), "what is installed is what was wanted");
         requests.ask(
@@ -241,17 +283,20 @@ public final class FixTransfer {
         if (reply instanceof RegisterReply.Refused(Reason reason)
                 && reason != Reason.DIGEST_MISMATCH
                 && !(request instanceof RegisterRequest.Fetch)) {
+            targetFull |= reason == Reason.NO_SPACE && from.equals(target);
             return onFailure(from, request, nowNs);
         }
         if (!requests.take(from, request)) {
             return false;
         }
+        if (result != null) {
+            return true;
+        }
         switch (reply) {
-            case RegisterReply.Values(var values) -> onValues(from, values);
-            case RegisterReply.Staged() -> {
-                batch.clear();
-                batchSectors = 0;
-            }
+            case RegisterReply.Values(var values) when fetching.containsKey(request) ->
+                    onValues(from, request, values);
+            case RegisterReply.Staged() when request instanceof RegisterRequest.Stage ->
+                    onStaged(request, out);
             case RegisterReply.Applied(int delta) -> result = new Result.Applied(delta);
             case RegisterReply.Have(long sealed, var there) ->
                     result = new Result.Have(sealed, there);
@@ -259,21 +304,27 @@ public final class FixTransfer {
                     result = new Result.Stale(promised);
             case RegisterReply.Refused(Reason reason) when reason == Reason.DIGEST_MISMATCH ->
                     result = new Result.Mismatch();
-            default -> dropSource(from);
+            default -> {
+                if (request instanceof RegisterRequest.Fetch) {
+                    dropSource(from);
+                } else {
+                    requests.ask(from, request, nowNs, out);
+                }
+            }
         }
         advance(nowNs, out);
         return true;
     }
 
-    private void onValues(NodeId from, List<ValueRun> values) {
-        var need = fetching;
+    private void onValues(NodeId from, RegisterRequest fetch, List<ValueRun> values) {
+        var need = fetching.get(fetch);
         Invariant.check(need != null, "values come for a FETCH");
-        fetching = null;
         if (wanted != null && !need.wanted.stream().allMatch(stamp -> gives(values, stamp))) {
-            fetching = need;
             dropSource(from);
             return;
         }
+        fetching.remove(fetch);
+        batchFetches.add(fetch);
         for (StampRun stamp : need.wanted) {
             take(values, stamp.run());
         }
@@ -315,12 +366,17 @@ public final class FixTransfer {
     private void dropSource(NodeId source) {
         sources.removeIf(s -> s.node().equals(source));
         var again = new ArrayList<StampRun>();
-        if (fetching != null) {
-            again.addAll(fetching.wanted);
-            fetching = null;
+        for (var fetches = fetching.entrySet().iterator(); fetches.hasNext(); ) {
+            var fetch = fetches.next();
+            if (source.equals(fetch.getValue().source)) {
+                var _ = requests.take(source, fetch.getKey());
+                again.addAll(fetch.getValue().wanted);
+                fetches.remove();
+            }
         }
         needs.forEach(need -> again.addAll(need.wanted));
         needs.clear();
+        again.sort(Comparator.comparingInt(stamp -> stamp.run().first()));
         again.forEach(this::need);
     }
 
@@ -334,12 +390,13 @@ public final class FixTransfer {
         if (result != null) {
             return;
         }
-        var silent = requests.resend(nowNs, out);
-        if (fetching != null && sources.size() > 1 && silent.contains(fetching.source)) {
-            requests.clear();
-            dropSource(silent.getFirst());
-            advance(nowNs, out);
+        for (NodeId silent : requests.resend(nowNs, out)) {
+            if (sources.size() > 1
+                    && fetching.values().stream().anyMatch(need -> silent.equals(need.source))) {
+                dropSource(silent);
+            }
         }
+        advance(nowNs, out);
     }
 
     /** When {@link #onTick} is due. */

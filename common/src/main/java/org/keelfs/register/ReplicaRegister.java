@@ -206,6 +206,47 @@ public class ReplicaRegister<R> {
     }
 
     /**
+     * Values that this member has read from the others, in an epoch that is recorded OPEN (R7).
+     * Each one replaces older sectors, as a late WRITE would. The replica promises the epoch, and
+     * keeps its seal. A later promise ends the catch-up, because a sealer relies on the digest in
+     * it.
+     *
+     * @return false if the replica takes nothing in this epoch
+     */
+    public boolean onCatchUp(
+            ChunkId chunk, long epoch, List<ValueRun> values, ReplicaEffects<R> out) {
+        var known = table.state(chunk);
+        var state = known == null ? ReplicaState.UNKNOWN : known;
+        if (state.status() != Status.LIVE
+                || state.promised() > epoch
+                || (known == null && epoch <= table.floor())) {
+            return false;
+        }
+        var wins = new ArrayList<ValueRun>();
+        var change = new FixPreview(table, chunk, true);
+        for (ValueRun value : values) {
+            for (StampRun there : StampMap.cover(value.run(), table.stamps(chunk, value.run()))) {
+                if (catchesUp(value.timestamp(), there.timestamp())) {
+                    wins.add(value.within(there.run()));
+                    change.replace(there.run(), value.timestamp(), value.isHole());
+                }
+            }
+        }
+        if (!wins.isEmpty()) {
+            var next =
+                    new ReplicaState(
+                            Status.LIVE, epoch, state.sealed(), change.digest(state.digest()));
+            append(new ReplicaRecord.Put(chunk, next, wins), out);
+        }
+        return true;
+    }
+
+    /** Whether a value of a catch-up replaces one that is in place. */
+    protected boolean catchesUp(Timestamp read, Timestamp inPlace) {
+        return read.isAfter(inPlace);
+    }
+
+    /**
      * Bytes for damaged sectors of this replica, from another one. A value counts only where its
      * very timestamp is in place: the same bytes belong to it everywhere. So no version changes,
      * and neither promise nor seal matters.

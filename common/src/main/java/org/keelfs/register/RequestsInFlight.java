@@ -12,6 +12,9 @@ import org.keelfs.model.NodeId;
  * Confined to its round's thread or lock.
  */
 public final class RequestsInFlight {
+    /** The steps of four whole chunks. A lying node cannot prolong a round for ever. */
+    private static final int STAGED_STEPS_MAX = 512;
+
     private record Sent(NodeId node, RegisterRequest request) {
         @SuppressWarnings("ReferenceEquality") // An equal request may be a new question.
         boolean is(NodeId otherNode, RegisterRequest other) {
@@ -21,6 +24,11 @@ public final class RequestsInFlight {
 
     private final List<Sent> sent = new ArrayList<>();
     private long pausedNs;
+
+    /** The round's time at its first STAGED. */
+    private long stagedAtNs;
+
+    private int stagedSteps;
 
     /** Notes a request. Returns false if it is on its way already, and must not be sent. */
     public boolean add(NodeId node, RegisterRequest request) {
@@ -36,6 +44,23 @@ public final class RequestsInFlight {
     /** The request is answered or has failed. */
     public void remove(NodeId node, RegisterRequest request) {
         sent.removeIf(each -> each.is(node, request));
+    }
+
+    /**
+     * Notes a reply. A STAGED puts the round's time back to that of the first one, so that only
+     * time without progress counts.
+     *
+     * @return whether the reply is such progress
+     */
+    public boolean onReply(RegisterReply reply, long nowNs) {
+        if (!(reply instanceof RegisterReply.Staged) || stagedSteps == STAGED_STEPS_MAX) {
+            return false;
+        }
+        if (stagedSteps++ == 0) {
+            stagedAtNs = roundTimeNs(nowNs);
+        }
+        pausedNs = nowNs - stagedAtNs;
+        return true;
     }
 
     /** The time to give to the round. */

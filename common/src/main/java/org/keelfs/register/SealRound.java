@@ -318,6 +318,12 @@ public class SealRound extends AskingRound<SealOutcome> {
     }
 
     private void collectResults(RoundEffects<SealOutcome> out) {
+        for (NodeId node : joining) {
+            if (peer(node).transfer instanceof FixTransfer transfer && transfer.isTargetFull()) {
+                // Programs wait for this seal, and can do without the node.
+                finish(new QuorumLost(List.of(node)), out);
+            }
+        }
         for (Peer peer : peers.values()) {
             var result = peer.transfer == null ? null : peer.transfer.result();
             if (result == null || peer.installed) {

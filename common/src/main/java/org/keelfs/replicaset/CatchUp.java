@@ -43,6 +43,7 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
     private @Nullable NodeId source;
     private @Nullable StampMap have;
     private @Nullable FixTransfer transfer;
+    private @Nullable RegisterRequest fetched;
     private boolean sealedBefore;
     private boolean began;
     private int allocatedDelta;
@@ -85,7 +86,10 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
                     onTarget(StampMap.of(stamps), sealed == grant.epoch(), nowNs, out);
             case RegisterReply.StampsAnswer(var stamps, long sealed, _) ->
                     onSource(from, StampMap.of(stamps), sealed == grant.epoch(), nowNs, out);
-            case RegisterReply.Values(var values) -> repair(values, nowNs, out);
+            case RegisterReply.Values(var values) -> {
+                fetched = request;
+                repair(values, nowNs, out);
+            }
             case RegisterReply.Stored(int delta, _) -> {
                 allocatedDelta += delta;
                 onRepaired(request, nowNs, out);
@@ -167,7 +171,11 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
     /** Step 2. */
     private void collect(FixTransfer running, RoundEffects<CatchUpOutcome> out) {
         switch (running.result()) {
-            case null -> {}
+            case null -> {
+                if (running.isTargetFull()) {
+                    finish(new CatchUpOutcome.Failed("no room"), out);
+                }
+            }
             case FixTransfer.Result.Applied(int delta) -> {
                 allocatedDelta += delta;
                 session.onCaughtUp(target);
@@ -204,6 +212,10 @@ public class CatchUp extends AskingRound<CatchUpOutcome> {
 
     /** Step 3, one run after another. */
     private void repairNext(long nowNs, RoundEffects<CatchUpOutcome> out) {
+        if (fetched != null) {
+            out.release(fetched);
+            fetched = null;
+        }
         var run = repairs.poll();
         if (run == null) {
             if (began) {

@@ -335,7 +335,12 @@ public record ClusterHealth(StatusReply status) {
     private void addNode(List<Concern> all, NodeStatus node) {
         String name = name(node);
         boolean drainedAndOff = node.getState() == NodeState.DRAINING && !node.getAlive();
-        if (node.getState() == NodeState.SILENT
+        if (node.getDiskStalledMs() > 0) {
+            String text =
+                    "the disk of %s has not answered for %s: check or replace it"
+                            .formatted(name, Units.time(Duration.ofMillis(node.getSilentMs())));
+            all.add(new Concern("silent:" + node.getNode(), text, Duration.ofMinutes(1)));
+        } else if (node.getState() == NodeState.SILENT
                 || node.getState() == NodeState.HEALING_AWAY
                 || drainedAndOff) {
             String text =

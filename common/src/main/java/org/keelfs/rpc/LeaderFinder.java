@@ -100,7 +100,7 @@ public final class LeaderFinder implements RpcClient {
             Executor blocking,
             RpcHandler incoming) {
         this.transport = transport;
-        this.loop = transport.nextLoop();
+        this.loop = transport.leaderLoop();
         this.incoming = incoming;
         this.stored = new StoredMembers(MemberList.fileBeside(certificate), blocking);
         this.configured = new ServerAddress(transport, loop, host, port, incoming);

@@ -28,6 +28,7 @@ import io.netty.handler.ssl.SslHandler;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -118,6 +119,10 @@ public final class RpcTransport implements AutoCloseable {
     private final Revocations revocations = new Revocations();
     private final ThrottledLog peerLog = new ThrottledLog(LOG::warn);
     private final EventLoopGroup group;
+
+    /** For the calls of a storage node to its leader. A hung disk can block the other loops. */
+    private final @Nullable EventLoopGroup heartbeats;
+
     private final Set<Channel> quicSockets = ConcurrentHashMap.newKeySet();
     private final Set<AutoCloseable> open = ConcurrentHashMap.newKeySet();
 
@@ -153,6 +158,11 @@ public final class RpcTransport implements AutoCloseable {
         this.group =
                 new MultiThreadIoEventLoopGroup(
                         config.eventLoops(), new DefaultThreadFactory("keelfs-rpc", true), io);
+        this.heartbeats =
+                identity.self().role() == Role.NODE
+                        ? new MultiThreadIoEventLoopGroup(
+                                1, new DefaultThreadFactory("keelfs-heartbeat", true), io)
+                        : null;
     }
 
     /**
@@ -347,6 +357,10 @@ public final class RpcTransport implements AutoCloseable {
         return group.next();
     }
 
+    EventLoop leaderLoop() {
+        return heartbeats == null ? nextLoop() : heartbeats.next();
+    }
+
     QuicContexts quicTls() {
         return quicTls;
     }
@@ -448,8 +462,11 @@ public final class RpcTransport implements AutoCloseable {
             }
         }
         quicSockets.forEach(socket -> socket.closeFuture().awaitUninterruptibly(CLOSE_TIMEOUT_MS));
-        group.shutdownGracefully(0, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
-                .awaitUninterruptibly(2 * CLOSE_TIMEOUT_MS);
+        for (EventLoopGroup loops :
+                heartbeats == null ? List.of(group) : List.of(heartbeats, group)) {
+            loops.shutdownGracefully(0, CLOSE_TIMEOUT_MS, TimeUnit.MILLISECONDS)
+                    .awaitUninterruptibly(2 * CLOSE_TIMEOUT_MS);
+        }
         receivePool.close();
     }
 }
