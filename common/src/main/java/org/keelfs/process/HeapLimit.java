@@ -8,7 +8,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import org.keelfs.config.ConfigException;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 
 /**
  * Applies the setting {@code heap}. A JVM fixes its limits before it can read a setting, so a
@@ -40,7 +41,7 @@ public final class HeapLimit {
      *
      * @param heapMib 0 for the default
      * @param bufferBytes buffers outside of the heap
-     * @throws ConfigException if the host or the cgroup has less memory
+     * @throws FsException EINVAL if the host or the cgroup has less memory
      */
     public static void apply(int heapMib, long bufferBytes) throws IOException {
         var flags = new ArrayList<String>();
@@ -58,7 +59,8 @@ public final class HeapLimit {
                 ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class)
                         .getTotalMemorySize();
         if (heap + bufferBytes > memory) {
-            throw new ConfigException(
+            throw new FsException(
+                    Errno.EINVAL,
                     "heap (%dM) and buffers (%dM) do not fit into the memory of this host or cgroup (%dM)"
                             .formatted(heap >> 20, bufferBytes >> 20, memory >> 20));
         }
@@ -67,7 +69,8 @@ public final class HeapLimit {
         // Both launchers name themselves behind their flags, and the last flag counts.
         int at = line.indexOf("\0-Dkeelfs.launcher=");
         if (at < 0) {
-            throw new ConfigException("heap and large buffers need a start by the command keelfs");
+            throw new FsException(
+                    Errno.EINVAL, "heap and large buffers need a start by the command keelfs");
         }
         String again =
                 line.substring(0, at + 1)
@@ -79,11 +82,12 @@ public final class HeapLimit {
     /**
      * Checks a budget inside of the heap.
      *
-     * @throws ConfigException if the setting needs more than half of the heap
+     * @throws FsException EINVAL if the setting needs more than half of the heap
      */
     public static void requireFits(String setting, long neededBytes) {
         if (neededBytes > bytes() / 2) {
-            throw new ConfigException(
+            throw new FsException(
+                    Errno.EINVAL,
                     "%1$s needs %2$dM, which is more than half of the heap (%3$dM): lower %1$s, or raise heap"
                             .formatted(setting, Math.ceilDiv(neededBytes, 1 << 20), bytes() >> 20));
         }
