@@ -117,7 +117,7 @@ final class MetadataLink implements AutoCloseable {
         this.sectors = sectors;
         this.drops = drops;
         this.onFatal = onFatal;
-        this.kept = new ServerState(reports.config().dataDir());
+        this.kept = new ServerState(reports.config().dataDir(), reports.diskCalls());
         peers.revoke(kept.revocations());
         this.thread = new Thread(this::run, "metadata-link");
         thread.setDaemon(true);

@@ -15,6 +15,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.keelfs.base.Clock;
+import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BufferPool;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.join.CertificateKeeper;
@@ -92,6 +93,7 @@ public final class RunningNode implements AutoCloseable {
     /** Parts to close, the last opened first. */
     private final Deque<AutoCloseable> open = new ArrayDeque<>();
 
+    private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final StorageNodeConfig config;
     private final RpcTransport transport;
     private final RpcServer listener;
@@ -131,7 +133,7 @@ public final class RunningNode implements AutoCloseable {
                     new SectorService(
                             store, index, verifier, clock, pool, readers, copier, onFatal);
             this.drops = new DropService(index, store.commit());
-            this.inspections = inspections(store, index, pool);
+
             var scrubber =
                     new Scrubber(
                             store,
@@ -141,6 +143,7 @@ public final class RunningNode implements AutoCloseable {
                             config.dataDir().resolve(SCRUB_FILE),
                             RunningNode::startThread);
             open.push(scrubber);
+            this.inspections = inspections(store, index, scrubber);
             this.transport = new RpcTransport(identity, rpcConfig(config));
             open.push(transport);
             this.mover = mover(store, index, scrubber, onFatal, transport);
@@ -163,8 +166,8 @@ public final class RunningNode implements AutoCloseable {
                             listener.address().getPort(),
                             store,
                             index,
-                            heartbeat ->
-                                    describe(heartbeat, store, index, scrubber, files.errors()));
+                            files.calls(),
+                            heartbeat -> describe(heartbeat, store, index, scrubber, files));
             var peers = new PeerChecks(verifier, clock, transport::revoke);
             open.push(new MetadataLink(server, reports, peers, sectors, drops, onFatal));
         } catch (IOException | RuntimeException e) {
@@ -185,9 +188,13 @@ public final class RunningNode implements AutoCloseable {
         return new PushService(verifier, clock, sectors.parked(), directory, hashers);
     }
 
-    private InspectService inspections(SectorStore store, ChunkIndex index, BufferPool pool) {
+    private InspectService inspections(SectorStore store, ChunkIndex index, Scrubber scrubber) {
         return new InspectService(
-                store, index, pool, worker("chunk-inspector", 1, WAITING_INSPECTIONS_MAX));
+                store,
+                index,
+                pool,
+                scrubber,
+                worker("chunk-inspector", 1, WAITING_INSPECTIONS_MAX));
     }
 
     /** Finds the leading metadata server, which also renews the certificate of this node. */
@@ -239,7 +246,15 @@ public final class RunningNode implements AutoCloseable {
             SectorStore store,
             ChunkIndex index,
             Scrubber scrubber,
-            DiskErrors errors) {
+            DiskFiles files) {
+        DiskErrors errors = files.errors();
+        long stalledMs = files.calls().stalledMs();
+        if (stalledMs > 0) {
+            limited.say(
+                    "stalled",
+                    "The disk of %s has not answered for %d s"
+                            .formatted(config.dataDir(), stalledMs / 1_000));
+        }
         RpcStatistics traffic = transport.statistics();
         Latencies syncs = store.commit().commits().read();
         heartbeat
@@ -256,6 +271,7 @@ public final class RunningNode implements AutoCloseable {
                 .setDiskErrors(errors.count())
                 .setLastErrorMs(LastLogError.timeMs())
                 .setDiskFailing(errors.isFailing())
+                .setDiskStalledMs(stalledMs)
                 .addAllUnreadable(index.unreadableChunks(MessageLimits.UNREADABLE_CHUNKS_MAX));
     }
 

@@ -6,7 +6,10 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.base.StallWatch;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.wire.proto.MetadataProto.LogMark;
 import org.keelfs.wire.proto.MetadataProto.RegisterNodeRequest;
@@ -26,11 +29,14 @@ final class ServerState {
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final Path markFile;
     private final Path revocationsFile;
+    private final StallWatch disk;
+    private CompletableFuture<Boolean> writing = CompletableFuture.completedFuture(true);
     private LogMark mark;
     private StoredRevocations revocations;
 
     /** Reads the files in the directory of a store. */
-    ServerState(Path directory) {
+    ServerState(Path directory, StallWatch disk) {
+        this.disk = disk;
         markFile = directory.resolve("metadata-mark");
         revocationsFile = directory.resolve("revocations");
         mark = read(markFile, LogMark.parser(), LogMark.getDefaultInstance());
@@ -75,9 +81,23 @@ final class ServerState {
         return write(revocationsFile, revocations);
     }
 
-    /** A failure does not end the heartbeat: a full disk needs its orders to drop chunks. */
+    /** A hung disk does not end the heartbeats, which have to report it. */
     private boolean write(Path file, MessageLite content) {
-        try {
+        if (!writing.isDone()) {
+            return false;
+        }
+        writing =
+                CompletableFuture.supplyAsync(
+                        () -> writeNow(file, content),
+                        Thread.ofPlatform().daemon().name("server-state")::start);
+        return writing.copy()
+                .completeOnTimeout(false, StallWatch.STALL_MS, TimeUnit.MILLISECONDS)
+                .join();
+    }
+
+    /** A failure does not end the heartbeat: a full disk needs its orders to drop chunks. */
+    private boolean writeNow(Path file, MessageLite content) {
+        try (var _ = disk.begin()) {
             AtomicFile.write(file, content.toByteArray(), "rw-------");
             return true;
         } catch (IOException e) {

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import org.keelfs.base.StallWatch;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.wire.MessageLimits;
@@ -22,6 +23,7 @@ record StoreReports(
         int port,
         SectorStore store,
         ChunkIndex index,
+        StallWatch diskCalls,
         Consumer<HeartbeatRequest.Builder> disk) {
     RegisterNodeRequest.Builder registration() {
         var identity = store.identity();
@@ -53,6 +55,7 @@ record StoreReports(
                         .setChunks(index.chunkCount())
                         .addAllDamaged(index.damagedChunks(MessageLimits.TOLD_CHUNKS_MAX))
                         .setStart(store.identity().start())
+                        .setReserveLow(!store.hasSpaceToShare(0, false))
                         .setLogEnd(store.logEnd());
         disk.accept(request);
         return request;

@@ -1,6 +1,7 @@
 package org.keelfs.node.heal;
 
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +18,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Futures;
 import org.keelfs.base.InvariantViolation;
+import org.keelfs.base.SealPermits;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
 import org.keelfs.buffer.BufferPool;
@@ -40,6 +42,7 @@ import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRegister;
+import org.keelfs.register.ReplicaState;
 import org.keelfs.register.RescueSeal;
 import org.keelfs.register.RoundTimes;
 import org.keelfs.register.SealOutcome;
@@ -48,6 +51,7 @@ import org.keelfs.register.SealRound;
 import org.keelfs.register.StampMap;
 import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
+import org.keelfs.replicaset.ReplicaPull;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcRequest;
@@ -55,6 +59,7 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply.CatchUpResult;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 import org.keelfs.wire.proto.NodeProto.DigestValue;
@@ -67,8 +72,8 @@ import org.slf4j.LoggerFactory;
  * Brings a replica to this node on orders of the metadata server (R9). The first order copies what
  * the chunk has, while programs use it. The second one seals the chunk on its new replica set, with
  * this node in it, and so brings what has changed since. A third kind of order repairs the damaged
- * sectors of a member. A fourth one rebuilds a fragment of a pack. Any thread; the executor runs
- * the orders.
+ * sectors of a member. A fourth one lets a member catch up (R7). A fifth one rebuilds a fragment of
+ * a pack. Any thread; the executor runs the orders.
  */
 public final class ReplicaPuller implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaPuller.class);
@@ -87,6 +92,15 @@ public final class ReplicaPuller implements AutoCloseable {
 
     /** Programs may write as fast as this node copies. */
     private static final int PASSES_MAX = 4;
+
+    /** A longer rest may go into a seal too, if a pass has moved as much in this time. */
+    private static final long REST_NS = 1_500_000_000L;
+
+    /** Holes of one record. */
+    private static final int HOLES_MAX = 1_024;
+
+    /** Sectors of one STAMPS for a chunk that may be small. Many such orders run at a time. */
+    private static final int SMALL_STAMPS_SECTORS = 2_048;
 
     private static final long ATTEMPT_NS = 1_000_000_000L;
 
@@ -114,6 +128,7 @@ public final class ReplicaPuller implements AutoCloseable {
     private final ReplicaRegister<Integer> register;
     private final Map<String, PeerFrames> peers = new ConcurrentHashMap<>();
     private final CopyPace pace = new CopyPace(System.nanoTime());
+    private final SealPermits sealPermits = new SealPermits();
 
     /**
      * @param executor runs orders, which take seconds
@@ -147,10 +162,17 @@ public final class ReplicaPuller implements AutoCloseable {
         var order = request.decode(MoveChunkRequest.parser());
         Executor moving = order.getSmall() ? small : executor;
         try {
-            (order.getOnlySeal() ? sealing : moving)
-                    .execute(() -> request.reply(run(order, request::tellProgress)));
+            (order.getOnlySeal() ? sealing : moving).execute(() -> answer(request, order));
         } catch (RejectedExecutionException e) {
             request.fail(RpcStatus.BUSY, "too many chunks are being copied to this node");
+        }
+    }
+
+    private void answer(RpcRequest request, MoveChunkRequest order) {
+        if (request.isCancelled()) {
+            request.fail(RpcStatus.FAILED, "the order has waited too long");
+        } else {
+            request.reply(run(order, request::tellProgress));
         }
     }
 
@@ -193,6 +215,9 @@ public final class ReplicaPuller implements AutoCloseable {
         try {
             var calls = new ReplicaCalls(order.getReplicasList(), this::peer);
             var copy = new Copy(chunk, order, calls, onProgress);
+            if (order.getCatchUp()) {
+                return reply.setCaughtUp(copy.catchUp()).setBytes(copy.bytes).build();
+            }
             if (order.getToCount() != 0) {
                 reply.setDigest(seal(chunk, order, calls, onProgress));
             } else if (!order.getRepairSectors() && !copy.run()) {
@@ -224,7 +249,7 @@ public final class ReplicaPuller implements AutoCloseable {
      * Seals the chunk in a fresh epoch: on a majority of the new set, and on all nodes that join or
      * have to be healed.
      */
-    private static DigestValue seal(
+    private DigestValue seal(
             ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress)
             throws InterruptedException {
         var grant =
@@ -247,11 +272,16 @@ public final class ReplicaPuller implements AutoCloseable {
         } else {
             round = order.getRescue() ? new RescueSeal(plan) : new SealRound(plan);
         }
-        SealOutcome outcome =
-                new RoundCaller<SealOutcome>(calls, onProgress)
-                        .run(round, order.getAwaitsLate() ? LATE_NS : 0);
+        var caller =
+                new RoundCaller<SealOutcome>(
+                        calls, onProgress, order.getSmall() ? null : sealPermits);
+        SealOutcome outcome = caller.run(round, order.getAwaitsLate() ? LATE_NS : 0);
         if (!(outcome instanceof SealOutcome.Sealed opened)) {
-            throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + outcome);
+            String why =
+                    caller.fullNode() instanceof NodeId full
+                            ? calls.name(full) + " is full"
+                            : outcome.toString();
+            throw new FsException(Errno.EAGAIN, "the chunk is not sealed: " + why);
         }
         return DigestValue.newBuilder()
                 .setHigh(opened.digest().high())
@@ -310,6 +340,9 @@ public final class ReplicaPuller implements AutoCloseable {
         private long bytes;
         private boolean scrubbed;
 
+        /** Time of the pauses of this pass. */
+        private long pausedNs;
+
         Copy(ChunkId chunk, MoveChunkRequest order, ReplicaCalls calls, Runnable onProgress) {
             this.onProgress = onProgress;
             this.chunk = chunk;
@@ -341,6 +374,103 @@ public final class ReplicaPuller implements AutoCloseable {
                 }
             }
             return true;
+        }
+
+        /** Reads what this member has missed. All that it has got stays, also after a failure. */
+        CatchUpResult catchUp() throws InterruptedException {
+            FsException.require(store.hasSpace(0), Errno.ENOSPC, "no room on the disk");
+            var question = new RegisterRequest.Stamps(chunk, order.getEpoch(), whole(order));
+            for (int pass = 1; ; pass++) {
+                var pull = new ReplicaPull(question);
+                if (!askSources(question, pull)) {
+                    return CatchUpResult.STALE_EPOCH;
+                }
+                ReplicaState state;
+                List<StampRun> own;
+                synchronized (index.lock(chunk)) {
+                    state = index.state(chunk);
+                    own = index.stamps(chunk, whole(order));
+                }
+                if (state != null && state.status() != ReplicaState.Status.LIVE) {
+                    return CatchUpResult.NEEDS_INSTALL;
+                }
+                List<StampRun> missing = pull.plan(own);
+                boolean little =
+                        parts(missing).stream().mapToInt(SectorRun::count).sum() <= REST_SECTORS;
+                long beganNs = System.nanoTime();
+                pausedNs = 0;
+                boolean taken = pull(pull, missing);
+                store.commit().awaitDurable(store.commit().appendedPosition());
+                if (!taken) {
+                    return little ? CatchUpResult.NEEDS_SEAL : CatchUpResult.STALE_EPOCH;
+                }
+                if (state != null && state.sealed() == order.getEpoch()) {
+                    return CatchUpResult.CURRENT; // Later writes come from their mounts.
+                }
+                if (little || pass == PASSES_MAX) {
+                    FsException.require(
+                            little || System.nanoTime() - beganNs - pausedNs <= REST_NS,
+                            Errno.EAGAIN,
+                            "programs write faster than it catches up");
+                    return CatchUpResult.NEEDS_SEAL;
+                }
+            }
+        }
+
+        /** Each source has to answer: one alone could lie. Returns false if the epoch is over. */
+        private boolean askSources(RegisterRequest question, ReplicaPull pull)
+                throws InterruptedException {
+            for (Replica source : order.getReplicasList()) {
+                var node = new NodeId(source.getNode());
+                RegisterReply reply = ask(node, question, each -> each);
+                if (reply instanceof RegisterReply.Stale) {
+                    return false;
+                }
+                if (!(reply instanceof RegisterReply.StampsAnswer stamps)) {
+                    throw new FsException(Errno.EIO, calls.name(node) + " answers " + reply);
+                }
+                pull.onStamps(node, stamps);
+            }
+            return true;
+        }
+
+        /** Returns false if the epoch is over. */
+        private boolean pull(ReplicaPull pull, List<StampRun> missing) throws InterruptedException {
+            List<ValueRun> holes =
+                    missing.stream()
+                            .filter(StampRun::hole)
+                            .map(hole -> new ValueRun(hole.run(), hole.timestamp(), null))
+                            .toList();
+            boolean open = true;
+            for (int at = 0; open && at < holes.size(); at += HOLES_MAX) {
+                open =
+                        takePulled(
+                                pull,
+                                new RegisterReply.Values(
+                                        holes.subList(at, Math.min(at + HOLES_MAX, holes.size()))));
+            }
+            var sources = new ArrayList<>(pull.sources());
+            for (SectorRun part : parts(missing)) {
+                Collections.rotate(sources, 1);
+                for (int i = 0; open && i < sources.size() && pull.lacks(part); i++) {
+                    long before = bytes;
+                    long beganNs = System.nanoTime();
+                    open = ask(sources.get(i), pull.read(part), reply -> takePulled(pull, reply));
+                    pause(bytes - before, beganNs);
+                }
+            }
+            return open;
+        }
+
+        /** A seal brings the sectors that no source can read. */
+        private boolean takePulled(ReplicaPull pull, RegisterReply reply)
+                throws InterruptedException {
+            return reply instanceof RegisterReply.Values(var values)
+                    ? put(
+                            pull.take(values),
+                            (_, taken, out) ->
+                                    register.onCatchUp(chunk, order.getEpoch(), taken, out))
+                    : !(reply instanceof RegisterReply.Stale);
         }
 
         /** Repairs damaged sectors, and tells which are left. */
@@ -408,7 +538,7 @@ public final class ReplicaPuller implements AutoCloseable {
                 return 0;
             }
             if (!scrubbed) {
-                scrubber.scrubNow(chunk);
+                scrubber.scrubNow(chunk, onProgress);
                 scrubbed = true;
             }
             return put(values, register::onRepair);
@@ -421,10 +551,10 @@ public final class ReplicaPuller implements AutoCloseable {
         private @Nullable CopiedReplica findSource() throws InterruptedException {
             NodeId source = null;
             RegisterReply.StampsAnswer best = null;
-            var ask = new RegisterRequest.Stamps(chunk, ANY_EPOCH, whole(order));
+
             for (NodeId node : calls.living()) {
                 if (best == null || best.sealed() < order.getEpoch()) {
-                    var answer = ask(node, ask, reply -> reply);
+                    var answer = stampsOf(node);
                     if (answer instanceof RegisterReply.StampsAnswer stamps
                             && (best == null || stamps.sealed() > best.sealed())) {
                         source = node;
@@ -436,6 +566,35 @@ public final class ReplicaPuller implements AutoCloseable {
                 throw new FsException(Errno.EIO, "no replica to copy from");
             }
             return source == null || best == null ? null : new CopiedReplica(source, best.stamps());
+        }
+
+        /**
+         * A small order stops as soon as it has all timestamps, or knows that the chunk is large.
+         */
+        private RegisterReply stampsOf(NodeId node) throws InterruptedException {
+            int step = order.getSmall() ? SMALL_STAMPS_SECTORS : order.getSectors();
+            var all = new StampMap();
+            for (int at = 0; ; at += step) {
+                var range = SectorRun.between(at, Math.min(at + step, order.getSectors()));
+                RegisterReply reply =
+                        ask(
+                                node,
+                                new RegisterRequest.Stamps(chunk, ANY_EPOCH, range),
+                                each -> each);
+                if (!order.getSmall()
+                        || !(reply
+                                instanceof
+                                RegisterReply.StampsAnswer(var stamps, long sealed, var digest))) {
+                    return reply;
+                }
+                stamps.forEach(stamp -> all.put(stamp.run(), stamp.timestamp(), stamp.hole()));
+                List<StampRun> known = List.copyOf(all.runs());
+                if (range.end() == order.getSectors()
+                        || !isSmall(known)
+                        || all.digest().equals(digest)) {
+                    return new RegisterReply.StampsAnswer(known, sealed, digest);
+                }
+            }
         }
 
         /** Returns the number of sectors that were different. */
@@ -487,10 +646,16 @@ public final class ReplicaPuller implements AutoCloseable {
                             reply ->
                                     reply instanceof RegisterReply.Values(var values)
                                             && put(values, register::onFill));
-            TimeUnit.NANOSECONDS.sleep(
-                    pace.onCopied(
-                            bytes - before, order.getBytesPerSecond(), beganNs, System.nanoTime()));
+            pause(bytes - before, beganNs);
             return taken;
+        }
+
+        private void pause(long copiedBytes, long beganNs) throws InterruptedException {
+            long ns =
+                    pace.onCopied(
+                            copiedBytes, order.getBytesPerSecond(), beganNs, System.nanoTime());
+            pausedNs += ns;
+            TimeUnit.NANOSECONDS.sleep(ns);
         }
 
         private <T> T ask(NodeId node, RegisterRequest request, ReplyReader<T> use)

@@ -4,10 +4,15 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
+import org.keelfs.base.SealPermits;
 import org.keelfs.model.NodeId;
 import org.keelfs.node.heal.PeerFrames.PeerAnswer;
+import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
@@ -22,26 +27,34 @@ final class RoundCaller<O> implements RoundEffects<O> {
     /** Pause between looks at a round that waits for a narrow line. */
     private static final long LOOK_AGAIN_NS = 250_000_000;
 
+    /** Longest wait for a permit. Programs may wait for the round. */
+    private static final long PERMIT_MS = 2_000;
+
     private final ReplicaCalls calls;
     private final Runnable onProgress;
+    private final @Nullable SealPermits permits;
     private final RequestsInFlight inFlight = new RequestsInFlight();
 
     /** Guarded by itself. */
     private final Queue<Arrived> arrived = new ArrayDeque<>();
 
     /** Replies with values that the round may still send on. */
-    private final List<PeerAnswer> kept = new ArrayList<>();
+    private final List<Arrived> kept = new ArrayList<>();
 
     private @Nullable O outcome;
     private int unanswered;
+    private @Nullable CompletableFuture<Void> permit;
+    private @Nullable NodeId full;
     private volatile boolean over;
 
     private record Arrived(NodeId from, RegisterRequest request, @Nullable PeerAnswer reply) {}
 
     /**
-     * @param onProgress runs now and then while the round waits for a narrow line
+     * @param onProgress runs now and then while the round waits for a narrow line, or carries bytes
+     * @param permits null for a chunk that is known to be small
      */
-    RoundCaller(ReplicaCalls calls, Runnable onProgress) {
+    RoundCaller(ReplicaCalls calls, Runnable onProgress, @Nullable SealPermits permits) {
+        this.permits = permits;
         this.onProgress = onProgress;
         this.calls = calls;
     }
@@ -76,7 +89,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     private void awaitLate(long deadlineNs) throws InterruptedException {
         while (unanswered > 0 && next(deadlineNs) instanceof Arrived late) {
-            release(late.reply);
+            free(late.reply);
         }
     }
 
@@ -94,11 +107,18 @@ final class RoundCaller<O> implements RoundEffects<O> {
 
     private void take(Round<O> round, Arrived next) {
         inFlight.remove(next.from, next.request);
+        if (next.reply != null && inFlight.onReply(next.reply.reply(), System.nanoTime())) {
+            onProgress.run();
+        }
         long nowNs = inFlight.roundTimeNs(System.nanoTime());
         if (next.reply == null) {
             round.onFailure(next.from, next.request, nowNs, this);
         } else {
-            kept.add(next.reply);
+            kept.add(next);
+            if (next.reply.reply() instanceof RegisterReply.Refused(var reason)
+                    && reason == RegisterReply.Reason.NO_SPACE) {
+                full = next.from;
+            }
             round.onReply(next.from, next.request, next.reply.reply(), nowNs, this);
         }
     }
@@ -106,14 +126,17 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private void end() {
         synchronized (arrived) {
             over = true;
-            arrived.forEach(late -> release(late.reply));
+            arrived.forEach(late -> free(late.reply));
             arrived.clear();
         }
-        kept.forEach(PeerAnswer::release);
+        if (permit != null && permits != null) {
+            permits.release(permit);
+        }
+        kept.forEach(each -> free(each.reply));
         kept.clear();
     }
 
-    private static void release(@Nullable PeerAnswer reply) {
+    private static void free(@Nullable PeerAnswer reply) {
         if (reply != null) {
             reply.release();
         }
@@ -124,6 +147,14 @@ final class RoundCaller<O> implements RoundEffects<O> {
         if (!inFlight.add(to, request)) {
             return;
         }
+        if (request instanceof RegisterRequest.Stamps && permits != null && permit == null) {
+            permit = permits.acquire();
+            boolean granted =
+                    permit.thenApply(_ -> true)
+                            .completeOnTimeout(false, PERMIT_MS, TimeUnit.MILLISECONDS)
+                            .join();
+            FsException.require(granted, Errno.EAGAIN, "too many seals carry bytes");
+        }
         unanswered++;
         var _ =
                 calls.send(to, request)
@@ -133,7 +164,7 @@ final class RoundCaller<O> implements RoundEffects<O> {
     private void arrive(Arrived answer) {
         synchronized (arrived) {
             if (over) {
-                release(answer.reply);
+                free(answer.reply);
             } else {
                 arrived.add(answer);
                 arrived.notifyAll();
@@ -144,5 +175,23 @@ final class RoundCaller<O> implements RoundEffects<O> {
     @Override
     public void finish(O result) {
         outcome = result;
+    }
+
+    @Override
+    @SuppressWarnings("ReferenceEquality") // Another transfer may have sent an equal FETCH.
+    public void release(RegisterRequest fetch) {
+        for (var replies = kept.iterator(); replies.hasNext(); ) {
+            Arrived each = replies.next();
+            if (each.request == fetch) {
+                free(each.reply);
+                replies.remove();
+                return;
+            }
+        }
+    }
+
+    /** A node that has refused bytes for lack of room, or null. */
+    @Nullable NodeId fullNode() {
+        return full;
     }
 }

@@ -6,6 +6,7 @@ import java.util.BitSet;
 import java.util.LongSummaryStatistics;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.buffer.BudgetExceededException;
@@ -178,10 +179,22 @@ public final class Scrubber implements AutoCloseable {
     /**
      * Reads one chunk now, without pauses, and marks its damaged sectors. Any thread.
      *
+     * @param onProgress runs about once a second
      * @throws BudgetExceededException when there is no memory, or no file can be opened now
      */
-    public void scrubNow(ChunkId chunk) throws InterruptedException {
-        long _ = scrub(chunk, new BitSet(), this::check);
+    public void scrubNow(ChunkId chunk, Runnable onProgress) throws InterruptedException {
+        var toldAtSecond = new AtomicLong(TimeUnit.NANOSECONDS.toSeconds(System.nanoTime()));
+        long _ =
+                scrub(
+                        chunk,
+                        new BitSet(),
+                        (_, first, count, location) -> {
+                            long second = TimeUnit.NANOSECONDS.toSeconds(System.nanoTime());
+                            if (toldAtSecond.getAndSet(second) != second) {
+                                onProgress.run();
+                            }
+                            return check(chunk, first, count, location);
+                        });
     }
 
     /** Reads neighbouring sectors at a location of the log. Returns the number of damaged ones. */

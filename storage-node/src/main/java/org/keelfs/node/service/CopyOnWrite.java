@@ -9,6 +9,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.BoundedMap;
 import org.keelfs.base.InvariantViolation;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.model.ChunkId;
@@ -37,6 +38,9 @@ public final class CopyOnWrite {
     /** Above the size of any SHARE record. */
     private static final int RECORD_BYTES_MAX = 1 << 20;
 
+    /** More copies than a mount seals at a time. */
+    private static final int REFUSED_MAX = 4_096;
+
     private final ThrottledLog limited = new ThrottledLog(LOG::warn);
     private final SectorStore store;
     private final ChunkIndex index;
@@ -47,6 +51,9 @@ public final class CopyOnWrite {
 
     /** For each copy in progress, the actions that wait for its end. Guarded by itself. */
     private final Map<ChunkId, List<Consumer<Outcome>>> waiting = new HashMap<>();
+
+    /** The latest copies that found no room. Confined to the executor. */
+    private final Map<ChunkId, Boolean> refused = BoundedMap.fifo(REFUSED_MAX);
 
     /** Result of a copy. */
     enum Outcome {
@@ -81,7 +88,8 @@ public final class CopyOnWrite {
     }
 
     /** Makes the copy, once at a time for each chunk, and passes its result on. */
-    void copy(ChunkId chunk, Membership.CopySource origin, Consumer<Outcome> then) {
+    void copy(RegisterRequest request, Membership.CopySource origin, Consumer<Outcome> then) {
+        ChunkId chunk = request.chunk();
         synchronized (waiting) {
             var others = waiting.get(chunk);
             if (others != null) {
@@ -91,7 +99,14 @@ public final class CopyOnWrite {
             waiting.put(chunk, new ArrayList<>(List.of(then)));
         }
         try {
-            executor.execute(() -> finish(chunk, run(chunk, origin)));
+            executor.execute(
+                    () ->
+                            finish(
+                                    chunk,
+                                    run(
+                                            chunk,
+                                            origin,
+                                            request instanceof RegisterRequest.Promise)));
         } catch (RejectedExecutionException e) {
             limited.say("full", chunk + " is not copied here yet: too many copies wait");
             finish(chunk, Outcome.FAILED);
@@ -108,10 +123,16 @@ public final class CopyOnWrite {
         }
     }
 
-    private Outcome run(ChunkId chunk, Membership.CopySource origin) {
+    private Outcome run(ChunkId chunk, Membership.CopySource origin, boolean bySealer) {
         try {
             store.awaitRoom(RECORD_BYTES_MAX);
-            boolean space = store.hasSpaceToShare(RECORD_BYTES_MAX);
+
+            // A sealer asks again only while it lacks a majority.
+            boolean space =
+                    store.hasSpaceToShare(RECORD_BYTES_MAX, bySealer && refused.containsKey(chunk));
+            if (!space) {
+                refused.put(chunk, true);
+            }
             return index.families()
                     .withLocks(origin.chunk(), chunk, () -> share(chunk, origin, space));
         } catch (StoreFailedException e) {

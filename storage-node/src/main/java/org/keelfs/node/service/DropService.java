@@ -67,7 +67,7 @@ public final class DropService {
             }
         }
         // One sync for all orders.
-        commit.onDurable(end, () -> dropped.addAll(done));
+        commit.afterCommit(end, () -> dropped.addAll(done));
     }
 
     /** Some of the chunks whose deletion is durable and not reported yet. */

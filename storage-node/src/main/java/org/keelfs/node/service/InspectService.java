@@ -17,6 +17,7 @@ import org.keelfs.model.Payload;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Stripes;
 import org.keelfs.model.Timestamp;
+import org.keelfs.node.heal.Scrubber;
 import org.keelfs.node.index.ChunkIndex;
 import org.keelfs.node.store.SectorStore;
 import org.keelfs.parity.FragmentLabel;
@@ -35,12 +36,13 @@ import org.keelfs.wire.proto.InspectProto.ListChunksRequest;
 import org.keelfs.wire.proto.PackProto.FragmentLabelValue;
 
 /**
- * Tells fsck which fragments and tombstones this node has. Any thread.
+ * Tells fsck which fragments and tombstones this node has, and which replicas are damaged. Any
+ * thread.
  *
  * @param worker runs the calls, which wait for the disk
  */
 public record InspectService(
-        SectorStore store, ChunkIndex index, BufferPool pool, Executor worker) {
+        SectorStore store, ChunkIndex index, BufferPool pool, Scrubber scrubber, Executor worker) {
     /** Chunks of one answer to LIST_CHUNKS. */
     private static final int LISTED_MAX = 4_096;
 
@@ -72,6 +74,9 @@ public record InspectService(
                 () -> {
                     var reply = InspectChunksReply.newBuilder();
                     for (long chunk : request.getChunksList()) {
+                        if (request.getScrub()) {
+                            scrubber.scrubNow(new ChunkId(chunk), rpc::tellProgress);
+                        }
                         reply.addChunks(inspect(new ChunkId(chunk), request));
                     }
                     return reply.build();
@@ -95,7 +100,7 @@ public record InspectService(
 
     private ChunkFacts inspect(ChunkId chunk, InspectChunksRequest request)
             throws InterruptedException {
-        var facts = ChunkFacts.newBuilder();
+        var facts = ChunkFacts.newBuilder().setScrubbed(request.getScrub());
         int sectors = 0;
         long position;
         synchronized (index.lock(chunk)) {

@@ -168,7 +168,7 @@ public final class SectorService {
                 var origin = membership.origin();
                 if (origin != null && copier.wants(operation.request(), membership)) {
                     copier.copy(
-                            chunk,
+                            operation.request(),
                             origin,
                             outcome -> {
                                 copies.put(chunk, outcome);

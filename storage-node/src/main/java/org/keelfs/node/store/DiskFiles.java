@@ -12,12 +12,14 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.OpenFiles;
+import org.keelfs.base.StallWatch;
 
 /** A directory of the local file system. */
 public final class DiskFiles implements StoreFiles {
     private final Path directory;
     private final HolePuncher puncher;
     private final DiskErrors errors = new DiskErrors();
+    private final StallWatch calls = new StallWatch();
     private volatile @Nullable FileStore fileSystem;
 
     public DiskFiles(Path directory, HolePuncher puncher) {
@@ -28,6 +30,11 @@ public final class DiskFiles implements StoreFiles {
     /** Errors of reads so far. */
     public DiskErrors errors() {
         return errors;
+    }
+
+    /** The running reads, writes and syncs. */
+    public StallWatch calls() {
+        return calls;
     }
 
     @Override
@@ -51,13 +58,14 @@ public final class DiskFiles implements StoreFiles {
                         StandardOpenOption.CREATE,
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE),
-                errors);
+                errors,
+                calls);
     }
 
     @Override
     public StoreFile openToRead(String name) throws IOException {
         return new DiskFile(
-                FileChannel.open(directory.resolve(name), StandardOpenOption.READ), errors);
+                FileChannel.open(directory.resolve(name), StandardOpenOption.READ), errors, calls);
     }
 
     @Override
@@ -77,8 +85,10 @@ public final class DiskFiles implements StoreFiles {
     @Override
     public void syncDirectory() throws IOException {
         // On Linux, syncing a directory that was opened for reading is fsync(2) of the directory.
-        try (var channel =
-                OpenFiles.patiently(() -> FileChannel.open(directory, StandardOpenOption.READ))) {
+        try (var _ = calls.begin();
+                var channel =
+                        OpenFiles.patiently(
+                                () -> FileChannel.open(directory, StandardOpenOption.READ))) {
             channel.force(true);
         }
     }
@@ -109,17 +119,20 @@ public final class DiskFiles implements StoreFiles {
     }
 
     /** A file with its channel. */
-    private record DiskFile(FileChannel channel, DiskErrors errors) implements StoreFile {
+    private record DiskFile(FileChannel channel, DiskErrors errors, StallWatch calls)
+            implements StoreFile {
         @Override
         public long write(ByteBuffer[] buffers, int count, long offset) throws IOException {
             // There is one writer at a time, so the channel's own position may move.
             channel.position(offset);
-            return channel.write(buffers, 0, count);
+            try (var _ = calls.begin()) {
+                return channel.write(buffers, 0, count);
+            }
         }
 
         @Override
         public int read(ByteBuffer buffer, long offset) throws IOException {
-            try {
+            try (var _ = calls.begin()) {
                 return channel.read(buffer, offset);
             } catch (ClosedChannelException e) {
                 throw e; // The node stops.
@@ -131,7 +144,9 @@ public final class DiskFiles implements StoreFiles {
 
         @Override
         public void sync() throws IOException {
-            channel.force(false);
+            try (var _ = calls.begin()) {
+                channel.force(false);
+            }
         }
 
         @Override

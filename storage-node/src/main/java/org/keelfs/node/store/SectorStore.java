@@ -222,9 +222,15 @@ public final class SectorStore implements AutoCloseable {
     /**
      * Whether a SHARE of this size may be stored. It may use the reserve, except for the room of
      * compaction: nobody can read a copy before its SHARE.
+     *
+     * @param needed the other replicas are no majority. The SHARE may then use most of that room
+     *     too
      */
-    public boolean hasSpaceToShare(long bytes) {
-        long kept = Math.min(options.reserveBytes() / 2, 2L * options.segmentBytes());
+    public boolean hasSpaceToShare(long bytes, boolean needed) {
+        long kept =
+                needed
+                        ? options.reserveBytes() / 32
+                        : Math.min(options.reserveBytes() / 2, 2L * options.segmentBytes());
         return hasSpace(bytes) || fullAtBytes - commit.appendedBytes() - kept > bytes;
     }
 

@@ -74,8 +74,8 @@ final class BrokenStoreTest {
         RECOVERY_BY_GREATEST_TIMESTAMP(
                 "index/ChunkIndex",
                 "record.position() > entry.position",
-                "entry.runs.count() == 0 || RunWords.timestamp(record.runs(), 0)"
-                        + ".isAfter(RunWords.timestamp(entry.runs.words(), 0))",
+                "entry.runs.isEmpty() || RunWords.timestamp(record.runs(), 0)"
+                        + ".isAfter(RunWords.timestamp(entry.runs.within(ChunkEntry.ALL), 0))",
                 SectorStoreTest.class,
                 "aLaterRecordWinsOverAGreaterTimestamp");
 

@@ -107,6 +107,11 @@ class LiveSegmentTest {
         }
 
         @Override
+        public void awaitRoom() throws InterruptedException {
+            index.awaitRoom();
+        }
+
+        @Override
         public void setNonVoting(NonVoting nonVoting) {
             index.setNonVoting(nonVoting);
         }
