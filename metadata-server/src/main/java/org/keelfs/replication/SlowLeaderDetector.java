@@ -27,6 +27,9 @@ public class SlowLeaderDetector {
     /** The others need this server if they have no leader for this long. */
     private static final long LEADERLESS_NS = 5_000_000_000L;
 
+    /** The same after a successor has failed too. The other servers may all be silent. */
+    private static final long LEADERLESS_AGAIN_NS = 1_000_000_000L;
+
     /**
      * A server that was needed is not silent again for this long: slow calls are better than none.
      */
@@ -42,6 +45,9 @@ public class SlowLeaderDetector {
     private long untilNs;
 
     private long leaderlessNs;
+
+    /** Whether another server has led during this silence. */
+    private boolean succeeded;
 
     public SlowLeaderDetector(long nowNs) {
         tickedNs = nowNs;
@@ -78,10 +84,18 @@ public class SlowLeaderDetector {
         tickedNs = nowNs;
         waitedNs = followersWait && !silent ? waitedNs + passedNs : 0;
         leaderlessNs = silent && !anotherLeads ? leaderlessNs + passedNs : 0;
+        succeeded = silent && (succeeded || anotherLeads);
         if (silent && endsSilence(nowNs)) {
             silent = false;
             untilNs = nowNs + (leaderlessNs >= LEADERLESS_NS ? NEEDED_NS : 0);
-        } else if (!silent && nowNs - untilNs >= 0 && isAtFault()) {
+        } else if (isAtFault()) {
+            giveWay(nowNs);
+        }
+    }
+
+    /** This leader is at fault, for example because its own link loses many packets. */
+    public final void giveWay(long nowNs) {
+        if (!silent && nowNs - untilNs >= 0) {
             silent = true;
             slowCommits = 0;
             untilNs = nowNs + SILENCE_NS;
@@ -97,6 +111,7 @@ public class SlowLeaderDetector {
 
     /** Whether a silent server takes part again. */
     protected boolean endsSilence(long nowNs) {
-        return leaderlessNs >= LEADERLESS_NS || nowNs - untilNs >= 0;
+        return leaderlessNs >= (succeeded ? LEADERLESS_AGAIN_NS : LEADERLESS_NS)
+                || nowNs - untilNs >= 0;
     }
 }

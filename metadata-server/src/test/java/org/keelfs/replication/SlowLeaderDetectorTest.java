@@ -3,6 +3,7 @@ package org.keelfs.replication;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 
 /** When a leader falls silent, and when it speaks again. */
@@ -43,6 +44,17 @@ class SlowLeaderDetectorTest {
         nowNs += 20_000_000_000L;
         pass(100, true, false);
         assertFalse(detector.isSilent());
+    }
+
+    @Test
+    void neitherDistanceNorAFewLateAnswersAreLoss() {
+        var trips = new RoundTrips();
+        LongStream.of(300, 310, 300, 900, 305, 520, 700, 300)
+                .forEach(ms -> trips.add(ms * 1_000_000, 0));
+        assertFalse(trips.isLossy(0));
+        trips.add(600_000_000, 0);
+        assertTrue(trips.isLossy(0));
+        assertFalse(trips.isLossy(11_000_000_000L));
     }
 
     @Test

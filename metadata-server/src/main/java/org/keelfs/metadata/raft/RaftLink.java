@@ -28,6 +28,7 @@ import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServerRpc;
 import org.apache.ratis.thirdparty.com.google.protobuf.MessageLite;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.replication.RoundTrips;
 import org.keelfs.rpc.RpcAuthority;
 import org.keelfs.rpc.RpcClient;
 import org.keelfs.rpc.RpcConfig;
@@ -57,6 +58,9 @@ public final class RaftLink implements RaftServerRpc {
     /** A restarted member hears of the leader within this time. */
     private static final int BACKOFF_MAX_MS = 250;
 
+    /** The time of a longer message depends on the rate of the link. */
+    private static final int SHORT_BYTES_MAX = 16 << 10;
+
     /** The receiver of a snapshot has this long for the entries that follow the snapshot. */
     private static final long CATCH_UP_NS = 10_000_000_000L;
 
@@ -71,6 +75,7 @@ public final class RaftLink implements RaftServerRpc {
     private final Map<RaftPeerId, RaftPeer> peers = new ConcurrentHashMap<>();
     private final Map<String, RpcClient> clients = new ConcurrentHashMap<>();
     private final Map<RaftPeerId, Heard> heard = new ConcurrentHashMap<>();
+    private final Map<RaftPeerId, RoundTrips> roundTrips = new ConcurrentHashMap<>();
     private final RpcTransport transport;
     private final RpcServer listener;
     private volatile @Nullable RaftPort port;
@@ -143,13 +148,23 @@ public final class RaftLink implements RaftServerRpc {
         return sentIndex.get();
     }
 
+    RoundTrips roundTrips(RaftPeerId peer) {
+        return roundTrips.computeIfAbsent(peer, _ -> new RoundTrips());
+    }
+
     @Override
     public AppendEntriesReplyProto appendEntries(AppendEntriesRequestProto request)
             throws IOException {
         RaftRpcRequestProto header = request.getServerRequest();
         long last = request.getPreviousLog().getIndex() + request.getEntriesCount();
         sentIndex.accumulateAndGet(last, Math::max);
+        long sentNs = System.nanoTime();
         RaftReply answer = call(RaftRequest.Kind.APPEND_ENTRIES, header, request, CALL_MS);
+        if (answer.hasHeldMs() && request.getSerializedSize() <= SHORT_BYTES_MAX) {
+            long nowNs = System.nanoTime();
+            roundTrips(RaftPeerId.valueOf(header.getReplyId()))
+                    .add(nowNs - sentNs - answer.getHeldMs() * 1_000_000L, nowNs);
+        }
         var reply = AppendEntriesReplyProto.parseFrom(answer.getMessage().asReadOnlyByteBuffer());
         boolean taken = reply.getResult() == AppendResult.SUCCESS;
         onHeard(header, answer, taken ? last : 0);

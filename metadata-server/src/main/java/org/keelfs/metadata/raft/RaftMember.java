@@ -1,6 +1,5 @@
 package org.keelfs.metadata.raft;
 
-import java.util.function.IntSupplier;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;
@@ -21,6 +20,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.apache.ratis.conf.Parameters;
 import org.apache.ratis.protocol.ClientId;
@@ -354,8 +354,24 @@ public final class RaftMember implements AutoCloseable {
                                     .toList()
                             : List.of();
             long waiting = followers.stream().filter(this::waitsForLeader).count();
+            // Loss on the way to a majority is most likely at this end.
+            boolean lossy =
+                    !followers.isEmpty()
+                            && 2
+                                            * all.stream()
+                                                    .filter(
+                                                            peer ->
+                                                                    link.roundTrips(peer.getId())
+                                                                            .isLossy(
+                                                                                    System
+                                                                                            .nanoTime()))
+                                                    .count()
+                                    > all.size();
             boolean silent;
             synchronized (detector) {
+                if (lossy) {
+                    detector.giveWay(System.nanoTime());
+                }
                 detector.onTick(2 * waiting > all.size(), port.hearsLeader(), System.nanoTime());
                 silent = detector.isSilent();
             }
@@ -366,8 +382,8 @@ public final class RaftMember implements AutoCloseable {
             RaftSettings.allowForSyncs(division, Math.max(setup.syncMs().getAsInt(), followersMs));
             if (begins) {
                 LOG.warn(
-                        "The disk of {} holds up all commits, so another server is to lead",
-                        setup.dataDir());
+                        "{} holds up all commits, so another server is to lead",
+                        lossy ? "Packet loss" : "The disk of " + setup.dataDir());
             }
         } catch (ReflectiveOperationException | RuntimeException e) {
             if (!closed) {

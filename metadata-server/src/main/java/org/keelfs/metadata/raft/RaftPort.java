@@ -1,6 +1,5 @@
 package org.keelfs.metadata.raft;
 
-import java.util.function.IntSupplier;
 import com.google.protobuf.UnsafeByteOperations;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -8,6 +7,7 @@ import java.nio.file.Path;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
+import java.util.function.IntSupplier;
 import java.util.function.LongSupplier;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
@@ -61,19 +61,20 @@ final class RaftPort implements RpcHandler, AutoCloseable {
 
     @Override
     public void onRequest(RpcRequest rpc) {
+        long arrivedNs = System.nanoTime();
         RaftRequest request = rpc.decode(RaftRequest.parser());
         boolean ordered =
                 request.getKind() == RaftRequest.Kind.APPEND_ENTRIES
                         || request.getKind() == RaftRequest.Kind.INSTALL_SNAPSHOT;
         if (ordered) {
-            leaderHeardNs = System.nanoTime();
+            leaderHeardNs = arrivedNs;
         }
         if (request.getTakesDiskHangs() && syncMs.getAsInt() >= StallWatch.STALL_MS) {
             rpc.reply(state().setDiskHangs(true).build());
             return;
         }
         try {
-            (ordered ? entries : votes).execute(() -> answer(rpc, request));
+            (ordered ? entries : votes).execute(() -> answer(rpc, request, arrivedNs));
         } catch (RejectedExecutionException e) {
             rpc.fail(RpcStatus.UNREACHABLE, "this metadata server stops");
         }
@@ -92,7 +93,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
                 .setLastErrorMs(lastErrorMs.getAsLong());
     }
 
-    private void answer(RpcRequest rpc, RaftRequest request) {
+    private void answer(RpcRequest rpc, RaftRequest request, long arrivedNs) {
         try {
             if (rpc.isCancelled()) {
                 throw new IOException("the caller has left");
@@ -101,6 +102,7 @@ final class RaftPort implements RpcHandler, AutoCloseable {
             rpc.reply(
                     state().setMessage(UnsafeByteOperations.unsafeWrap(reply))
                             .setDiskFull(isDiskFull.getAsBoolean())
+                            .setHeldMs((int) ((System.nanoTime() - arrivedNs) / 1_000_000))
                             .build());
         } catch (IOException | RuntimeException e) {
             rpc.fail(RpcStatus.FAILED, e.getClass().getSimpleName());
