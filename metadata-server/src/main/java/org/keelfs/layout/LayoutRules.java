@@ -240,7 +240,15 @@ public class LayoutRules {
             boolean goesOn = ask.want().knownEpoch() == row.epoch();
             return goesOn ? LayoutDecision.CONTINUE_SEAL : LayoutDecision.FRESH;
         }
-        boolean lost = !sealerLives || nowNs - sealing.sinceNs() >= sealTimeoutNs;
+        boolean lost = !sealerLives || isOverdue(sealing, nowNs);
         return lost ? LayoutDecision.FRESH : LayoutDecision.WAIT;
+    }
+
+    /**
+     * The timeout doubles, twice at most. Otherwise hosts would end each other's long seals for
+     * ever.
+     */
+    final boolean isOverdue(Sealing sealing, long nowNs) {
+        return nowNs - sealing.sinceNs() >= sealTimeoutNs << Math.min(2, sealing.timeouts());
     }
 }

@@ -97,6 +97,13 @@ public final class LayoutTable<R extends ChunkRequest> {
     public interface Placer {
         /** Throws {@link FsException} when there are too few nodes; EAGAIN: ask again. */
         ReplicaSet position(int replicas, long epoch);
+
+        /**
+         * Whether a majority of these nodes can store a copy of their chunk, for a write or a trim.
+         */
+        default boolean hasRoomToCopy(ReplicaSet replicas, boolean forBytes) {
+            return true;
+        }
     }
 
     /** The driver's next step for a request. */
@@ -332,7 +339,11 @@ public final class LayoutTable<R extends ChunkRequest> {
             case GO_ON -> ChunkAnswer.of(row, sealing == null ? null : sealing.hint());
             case FRESH -> later(request, i, draw(want, row, writer));
             case TAKE_OVER -> later(request, i, takeOver(want, row, writer));
-            case COPY -> later(request, i, copy(want, row, writer));
+            // Readers would get a copy that its nodes cannot open.
+            case COPY ->
+                    ask.changes() && !placer.hasRoomToCopy(row.replicas(), want.write())
+                            ? ChunkAnswer.refused(Errno.ENOSPC)
+                            : later(request, i, copy(want, row, writer));
             case SETTLE ->
                     request.attempts < ATTEMPTS_MAX
                             ? later(
@@ -432,8 +443,10 @@ public final class LayoutTable<R extends ChunkRequest> {
                 InodeId inode = request.wants.get(i).inode();
                 if (!row.opened()) {
                     SessionId sealer = entry.getValue().settles() ? SERVER : request.session;
-                    var sealing = new Sealing(row.epoch(), sealer, inode, nowNs, hint);
-                    sealings.remove(row.id());
+                    Sealing last = sealings.remove(row.id());
+                    int timeouts =
+                            last != null && rules.isOverdue(last, nowNs) ? last.timeouts() + 1 : 0;
+                    var sealing = new Sealing(row.epoch(), sealer, inode, nowNs, hint, timeouts);
                     sealings.put(row.id(), sealing);
                 }
                 if (entry.getValue().settles()) {

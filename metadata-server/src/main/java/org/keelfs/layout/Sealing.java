@@ -14,6 +14,12 @@ import org.keelfs.register.Hint;
  * @param inode the file of the sealer's request; a frozen chunk is in several files
  * @param sinceNs when the session was told to seal
  * @param hint handed over by the writer before (R4), or null
+ * @param timeouts seals of this chunk just before it that were ended for taking too long
  */
 public record Sealing(
-        long epoch, SessionId sealer, InodeId inode, long sinceNs, @Nullable Hint hint) {}
+        long epoch,
+        SessionId sealer,
+        InodeId inode,
+        long sinceNs,
+        @Nullable Hint hint,
+        int timeouts) {}

@@ -61,7 +61,7 @@ class LayoutRulesTest {
 
     private static LayoutDecision whileSealed(
             SessionId sealer, boolean lives, long ageNs, LayoutRules.Ask ask) {
-        var sealing = new Sealing(EPOCH, sealer, InodeId.ROOT, NOW - ageNs, null);
+        var sealing = new Sealing(EPOCH, sealer, InodeId.ROOT, NOW - ageNs, null, 0);
         return RULES.decide(chunk(0, false), ask, sealing, lives, NOW);
     }
 
@@ -163,7 +163,7 @@ class LayoutRulesTest {
         }
 
         private static LayoutDecision whileBSeals(LayoutRules.Ask ask, boolean lives, long ageNs) {
-            var sealing = new Sealing(EPOCH, B, FILE, NOW - ageNs, null);
+            var sealing = new Sealing(EPOCH, B, FILE, NOW - ageNs, null, 0);
             return RULES.decide(UNSEALED, ask, sealing, lives, NOW);
         }
 

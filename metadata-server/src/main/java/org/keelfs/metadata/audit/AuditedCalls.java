@@ -32,6 +32,7 @@ import org.keelfs.wire.proto.MetadataProto.FsckRequest;
 import org.keelfs.wire.proto.MetadataProto.LayoutReply;
 import org.keelfs.wire.proto.MetadataProto.LayoutRequest;
 import org.keelfs.wire.proto.MetadataProto.MountReport;
+import org.keelfs.wire.proto.MetadataProto.NodeReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
@@ -192,7 +193,9 @@ public final class AuditedCalls {
          */
         private void note(@Nullable Message reply, String failure) {
             Message asked = request;
-            if (asked == null || isQuiet(asked)) {
+            boolean waits =
+                    reply instanceof NodeReply node && node.getErrno() == Errno.EAGAIN.number();
+            if (asked == null || isQuiet(asked) || waits) {
                 return;
             }
             var event =

@@ -64,6 +64,9 @@ final class CheckRun implements Runnable {
             checkRestore();
             checkReplicas();
             checkFragments();
+            if (deep) {
+                checkSectors();
+            }
             tellLostBytes();
         } catch (CancellationException | InterruptedException _) {
             failed = "the check was ended";
@@ -243,6 +246,18 @@ final class CheckRun implements Runnable {
     }
 
     // ---- sectors ----
+
+    private void checkSectors() throws InterruptedException {
+        report.begin(
+                "sectors",
+                parts.log().<Long>readCommitted(tables -> tables.counter(Counter.LIVE_CHUNKS)));
+        var repaired = new ListedFindings<Finding>(_ -> false);
+        var left = new ListedFindings<Finding>(_ -> false);
+        new SectorCheck(parts, report, nodeNames).run(repaired::add, left::add);
+        tell(repaired.listed(), true);
+        tell(left.listed(), false);
+        report.addLeft(left.others());
+    }
 
     /** Reads and scrubs find damaged sectors, and healing finds out that no copy is good. */
     private void tellLostBytes() {

@@ -33,6 +33,9 @@ final class FragmentQuery {
     /** Ids of one call, as inspect.proto allows. */
     static final int CHUNKS_MAX = 128;
 
+    /** Replicas that one call reads. A check that is cancelled ends between two calls. */
+    private static final int SCRUBBED_MAX = 8;
+
     /** A slow disk reads 128 labels in this time, or the largest fragment: 32 MiB. */
     private static final long TIMEOUT_MS = 30_000;
 
@@ -47,7 +50,9 @@ final class FragmentQuery {
     enum Depth {
         INDEX,
         LABELS,
-        HASHES
+        HASHES,
+        /** All sectors of a replica. */
+        SECTORS
     }
 
     /** A chunk or a fragment at a node. */
@@ -91,7 +96,7 @@ final class FragmentQuery {
                 facts.put(each, ChunkFacts.getDefaultInstance());
             }
         }
-        int max = depth == Depth.HASHES ? 1 : CHUNKS_MAX;
+        int max = depth == Depth.HASHES ? 1 : depth == Depth.SECTORS ? SCRUBBED_MAX : CHUNKS_MAX;
         while (!left.isEmpty()) {
             Map<NodeId, MessageLite> requests = new TreeMap<>();
             left.forEach(
@@ -122,6 +127,7 @@ final class FragmentQuery {
                 .addAllChunks(ids.stream().map(each -> each.id().value()).toList())
                 .setLabels(depth == Depth.LABELS)
                 .setHashes(depth == Depth.HASHES)
+                .setScrub(depth == Depth.SECTORS)
                 .build();
     }
 

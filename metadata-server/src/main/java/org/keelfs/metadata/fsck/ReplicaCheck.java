@@ -6,6 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -129,6 +130,10 @@ final class ReplicaCheck {
                             .filter(v -> v.confirms(earlier.get(v.row().id()), suspectsMiss))
                             .toList();
         }
+        Set<Verdict> confirmed = Set.copyOf(bad);
+        before.stream()
+                .filter(v -> !confirmed.contains(v))
+                .forEach(v -> steps.onUnchecked(v.row().id()));
         return bad;
     }
 
@@ -160,13 +165,16 @@ final class ReplicaCheck {
             open = new ArrayList<>();
             for (ChunkRow now : rows(List.copyOf(found.keySet()))) {
                 Verdict verdict = Objects.requireNonNull(found.get(now.id()));
-                if (now.epoch() == verdict.row().epoch()) {
+                // Mounts that take turns end each epoch while a replica is behind.
+                boolean lastChance = suspectsMiss && i == QUERIES_MAX - 1 && verdict.isProven();
+                if (now.epoch() == verdict.row().epoch() || lastChance) {
                     bad.add(verdict);
                 } else {
                     open.add(now);
                 }
             }
         }
+        open.forEach(row -> steps.onUnchecked(row.id()));
         return bad;
     }
 
@@ -180,6 +188,10 @@ final class ReplicaCheck {
         List<Verdict> bad = new ArrayList<>();
         for (int i = 0; i < rows.size(); i++) {
             ChunkRow row = rows.get(i);
+            if (row.origin() != null
+                    || replicas.get(i).stream().anyMatch(r -> !r.answers() && !r.isLost())) {
+                steps.onUnchecked(row.id());
+            }
             Verdict verdict = Verdict.of(row, replicas.get(i), () -> isWritten(row));
             if (verdict != null) {
                 bad.add(verdict);

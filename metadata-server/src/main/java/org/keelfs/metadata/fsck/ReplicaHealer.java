@@ -79,6 +79,7 @@ final class ReplicaHealer {
 
     private CompletableFuture<Long> heal(Verdict verdict) {
         NodeTable nodes = parts.nodes();
+        var lagging = ReplicaRepair.lagging(verdict, !notes.containsKey(verdict.row().id()));
         return CompletableFuture.supplyAsync(
                         () -> {
                             long nowNs = parts.clock().nanoTime();
@@ -87,6 +88,7 @@ final class ReplicaHealer {
                         },
                         parts.executor())
                 .thenComposeAsync(
-                        reseal -> parts.healer().heal(verdict.row(), reseal), parts.executor());
+                        reseal -> parts.healer().heal(verdict.row(), reseal, lagging),
+                        parts.executor());
     }
 }

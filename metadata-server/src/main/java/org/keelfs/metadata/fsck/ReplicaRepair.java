@@ -7,6 +7,7 @@ import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.metadata.fsck.Finding.Kind;
 import org.keelfs.metadata.fsck.Replica.State;
+import org.keelfs.metadata.heal.LaggingMembers;
 import org.keelfs.metadata.heal.Reseal;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.Placement;
@@ -37,6 +38,32 @@ record ReplicaRepair(boolean repairs, boolean fromOneReplica) {
         // A node that does not answer may have the last writes.
         return fromOneReplica
                 && verdict.replicas().stream().allMatch(r -> r.answers() || r.isLost());
+    }
+
+    /**
+     * The members that catch up before the seal of {@link #plan}. A rescue has no OPEN epoch for
+     * that.
+     */
+    static LaggingMembers lagging(Verdict verdict, boolean first) {
+        if (!verdict.hasMajority()) {
+            return new LaggingMembers(List.of(), List.of(), false, first);
+        }
+        // Of replicas that all differ, any may have missed a write.
+        boolean proven = verdict.isProven();
+        List<Replica> members =
+                (proven ? verdict.bad() : verdict.replicas())
+                        .stream()
+                                .filter(
+                                        r ->
+                                                r.state() != State.REMOVED
+                                                        && (r.answers() || r.isLost()))
+                                .toList();
+        List<Replica> sources = proven ? verdict.best() : verdict.replicas();
+        return new LaggingMembers(
+                members.stream().map(Replica::node).toList(),
+                sources.stream().filter(Replica::votes).map(Replica::node).toList(),
+                members.stream().allMatch(Replica::votes),
+                first);
     }
 
     /**

@@ -25,6 +25,9 @@ final class Report implements TableCheck.Steps {
     private final List<FsckFinding> findings = new ArrayList<>();
 
     @GuardedBy("this")
+    private final Tally unchecked = new Tally();
+
+    @GuardedBy("this")
     private long askedNs;
 
     @GuardedBy("this")
@@ -99,6 +102,14 @@ final class Report implements TableCheck.Steps {
     /** Counts findings that are not listed. */
     synchronized void addLeft(long count) {
         state.setLeft(state.getLeft() + count);
+    }
+
+    @Override
+    public synchronized void onUnchecked(ChunkId chunk) {
+        if (unchecked.of(chunk.value()) == 0) {
+            unchecked.add(chunk.value());
+            state.setUnchecked(state.getUnchecked() + 1);
+        }
     }
 
     /**

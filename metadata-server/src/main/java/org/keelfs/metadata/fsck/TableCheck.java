@@ -55,6 +55,9 @@ final class TableCheck {
 
         /** So many rows are read. May throw to end the check. */
         void onRows(int count);
+
+        /** A replica of this chunk could not be compared, or not be read. */
+        default void onUnchecked(ChunkId chunk) {}
     }
 
     TableCheck(Tables tables, Clock clock, Steps steps, Consumer<Finding> out) {

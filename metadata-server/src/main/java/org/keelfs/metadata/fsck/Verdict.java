@@ -132,12 +132,13 @@ record Verdict(ChunkRow row, Kind kind, List<Replica> replicas, List<Replica> ba
      * A program may write the chunk while its nodes are asked. So a replica is bad only if two
      * looks at it show the same, or if it has changed alone.
      *
-     * @param suspectsMiss whether a missed write was reported. No host repairs a shared device, and
-     *     under load none of its replicas looks the same twice. So each difference there counts
-     *     then
+     * @param suspectsMiss whether a missed write was reported. Under load no replica looks the same
+     *     twice. So each difference counts then: a catch-up disturbs no program
      */
     boolean confirms(@Nullable Verdict before, boolean suspectsMiss) {
-        if (suspectsMiss && row.isShared()) {
+        boolean busy =
+                row.lastWriter() != 0 || (before != null && before.row.epoch() != row.epoch());
+        if (suspectsMiss && busy) {
             return true;
         }
         return before != null

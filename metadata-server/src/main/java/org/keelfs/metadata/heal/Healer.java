@@ -414,12 +414,14 @@ public final class Healer {
      *
      * @param row the chunk as it was when this was decided
      */
-    public CompletableFuture<Long> heal(ChunkRow row, Reseal reseal) {
+    public CompletableFuture<Long> heal(ChunkRow row, Reseal reseal, LaggingMembers lagging) {
         if (moving.contains(row.id())) {
             return CompletableFuture.failedFuture(
                     new FsException(Errno.EAGAIN, "the chunk is being moved"));
         }
-        var order = driver.change(row, reseal, bytesPerSecond == 0 ? NO_LIMIT : bytesPerSecond);
+        var order =
+                driver.repair(
+                        row, reseal, lagging, bytesPerSecond == 0 ? NO_LIMIT : bytesPerSecond);
         run(row.id(), order);
         return order;
     }
@@ -443,11 +445,15 @@ public final class Healer {
                 && row.replicas().contains(node)
                 && !moving.isBusy(chunk)
                 && moving.busyCount() < ORDERS_MAX) {
-            Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
-            sources.addAll(spares.getOrDefault(chunk, Set.of()));
-            var all = row.withReplicas(new ReplicaSet(List.copyOf(sources)));
-            run(chunk, driver.repairSectors(all, node));
+            run(chunk, repairSectorsNow(node, row));
         }
+    }
+
+    /** As {@link #repairSectors}, without any pause. Answers how many sectors have no good copy. */
+    public CompletableFuture<Long> repairSectorsNow(NodeId node, ChunkRow row) {
+        Set<NodeId> sources = new LinkedHashSet<>(row.replicas().nodes());
+        sources.addAll(spares.getOrDefault(row.id(), Set.of()));
+        return driver.repairSectors(row.withReplicas(new ReplicaSet(List.copyOf(sources))), node);
     }
 
     private void run(ChunkId chunk, CompletableFuture<Long> order) {

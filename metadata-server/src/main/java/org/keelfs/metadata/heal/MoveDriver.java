@@ -3,17 +3,23 @@ package org.keelfs.metadata.heal;
 import com.google.protobuf.ByteString;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Futures;
 import org.keelfs.metadata.layout.CapabilityIssuer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataLog;
@@ -36,6 +42,7 @@ import org.keelfs.wire.RegisterCodec;
 import org.keelfs.wire.proto.MetadataProto.DropChunk;
 import org.keelfs.wire.proto.MetadataProto.DropChunksRequest;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkReply;
+import org.keelfs.wire.proto.MetadataProto.MoveChunkReply.CatchUpResult;
 import org.keelfs.wire.proto.MetadataProto.MoveChunkRequest;
 import org.keelfs.wire.proto.MetadataProto.Replica;
 
@@ -52,6 +59,18 @@ final class MoveDriver {
 
     /** The same where replicas are healed: the seal may carry a whole chunk to each. */
     private static final long HEAL_TIMEOUT_MS = 25_000;
+
+    /** The same whatever the progress is, for a seal that has little to carry. */
+    private static final long CLOSED_MS_MAX = 7_000;
+
+    /** Time without progress of a catch-up, which may wait behind some others. */
+    private static final long CATCH_UP_TIMEOUT_MS = 120_000;
+
+    /** Orders of one catch-up. Mounts that take turns with a chunk end each epoch soon. */
+    private static final int CATCH_UP_ORDERS_MAX = 32;
+
+    /** Such mounts wait this long for a catch-up in a fresh epoch. Then they get twice the time. */
+    private static final long SLICE_MS = 500;
 
     /** Sectors of the largest chunk. Those behind the end of a smaller one were never written. */
     private static final int CHUNK_SECTORS_MAX = 16_384;
@@ -97,6 +116,14 @@ final class MoveDriver {
      * @param row the chunk before the change
      */
     CompletableFuture<Long> change(ChunkRow row, Reseal reseal, long bytesPerSecond) {
+        return change(row, reseal, bytesPerSecond, !reseal.to().equals(row.replicas()));
+    }
+
+    /**
+     * @param prepared whether the seal has little to carry
+     */
+    private CompletableFuture<Long> change(
+            ChunkRow row, Reseal reseal, long bytesPerSecond, boolean prepared) {
         var copied = CompletableFuture.completedFuture(0L);
         for (NodeId node : reseal.to().nodes()) {
             if (!row.replicas().contains(node)) {
@@ -114,7 +141,10 @@ final class MoveDriver {
             }
         }
         return copied.thenComposeAsync(
-                bytes -> seal(row, reseal, false).thenApply(_ -> bytes), executor);
+                bytes ->
+                        whileClosed(row, reseal, fresh -> sealIn(fresh, reseal, false, prepared))
+                                .thenApply(_ -> bytes),
+                executor);
     }
 
     /**
@@ -132,7 +162,10 @@ final class MoveDriver {
                         reply ->
                                 reply.getLarge()
                                         ? CompletableFuture.completedFuture(OptionalLong.empty())
-                                        : seal(row, move, true)
+                                        : whileClosed(
+                                                        row,
+                                                        move,
+                                                        fresh -> sealIn(fresh, move, true, true))
                                                 .thenApply(_ -> OptionalLong.of(reply.getBytes())),
                         executor);
     }
@@ -141,7 +174,166 @@ final class MoveDriver {
         return MoveChunkRequest.newBuilder().setBytesPerSecond(bytesPerSecond);
     }
 
-    /** Brings the damaged sectors of a replica back from the other replicas. */
+    private Executor after(long ms) {
+        return CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS, executor);
+    }
+
+    /** As {@link #change}, but members catch up first. No seal waits for a member that cannot. */
+    CompletableFuture<Long> repair(
+            ChunkRow row, Reseal reseal, LaggingMembers lagging, long bytesPerSecond) {
+        var repair = new MemberRepair(row, reseal, lagging, bytesPerSecond);
+        CompletableFuture<?> done = CompletableFuture.completedFuture(null);
+        for (NodeId member : lagging.members()) {
+            done =
+                    done.thenComposeAsync(_ -> repair.catchUp(member, 0), executor)
+                            .handleAsync(
+                                    (result, failure) -> repair.onEnded(member, result, failure),
+                                    executor);
+        }
+        return done.thenComposeAsync(_ -> repair.seal(), executor);
+    }
+
+    /** One repair of a chunk. */
+    private final class MemberRepair {
+        private final ChunkRow before;
+        private final LaggingMembers lagging;
+        private final long bytesPerSecond;
+        private final Set<CatchUpResult> results = EnumSet.noneOf(CatchUpResult.class);
+        private Reseal reseal;
+        private long bytes;
+        private String failed = "";
+
+        MemberRepair(ChunkRow before, Reseal reseal, LaggingMembers lagging, long bytesPerSecond) {
+            this.before = before;
+            this.reseal = reseal;
+            this.lagging = lagging;
+            this.bytesPerSecond = bytesPerSecond;
+        }
+
+        private ChunkRow row() {
+            ChunkRow row = log.read(tables -> tables.chunk(before.id()));
+            if (row == null || !row.replicas().equals(before.replicas())) {
+                throw new FsException(Errno.EAGAIN, "the chunk has just changed");
+            }
+            return row;
+        }
+
+        /** Tries the present epoch and a fresh one in turn. */
+        CompletableFuture<CatchUpResult> catchUp(NodeId member, int orders) {
+            FsException.require(
+                    orders < CATCH_UP_ORDERS_MAX, Errno.EAGAIN, "the epoch changes all the time");
+            FsException.require(!nodes.isFull(member), Errno.ENOSPC, "no room on the disk");
+            ChunkRow row = row();
+            boolean fresh = !row.opened() || orders % 2 == 1;
+            return (fresh ? orderInFreshEpoch(row, member) : orderCatchUp(row, member))
+                    .thenComposeAsync(
+                            reply -> {
+                                bytes += reply.getBytes();
+                                var result = CompletableFuture.completedFuture(reply.getCaughtUp());
+                                return reply.getCaughtUp() != CatchUpResult.STALE_EPOCH
+                                        ? result
+                                        : result.thenComposeAsync(
+                                                _ -> catchUp(member, orders + 1),
+                                                after(fresh ? 2 * SLICE_MS : 0));
+                            },
+                            executor);
+        }
+
+        /**
+         * Only a majority is sealed. The catch-up goes on after its slice, until a mount ends the
+         * epoch.
+         */
+        private CompletableFuture<MoveChunkReply> orderInFreshEpoch(ChunkRow row, NodeId member) {
+            var open = Reseal.open(row.replicas(), reseal.sealer());
+            return whileClosed(
+                            row,
+                            open,
+                            fresh ->
+                                    sealIn(fresh, open, false, false)
+                                            .thenComposeAsync(
+                                                    _ -> slice(orderCatchUp(row(), member)),
+                                                    executor))
+                    .thenCompose(Supplier::get);
+        }
+
+        private static <T> CompletableFuture<Supplier<CompletableFuture<T>>> slice(
+                CompletableFuture<T> order) {
+            Supplier<CompletableFuture<T>> rest = () -> order;
+            return order.handle((_, _) -> rest)
+                    .completeOnTimeout(rest, SLICE_MS, TimeUnit.MILLISECONDS);
+        }
+
+        private CompletableFuture<MoveChunkReply> orderCatchUp(ChunkRow row, NodeId member) {
+            FsException.require(row.opened(), Errno.EAGAIN, "the chunk has just changed");
+            return send(
+                    row,
+                    member,
+                    CATCH_UP_TIMEOUT_MS,
+                    subject -> {
+                        var order = copying(bytesPerSecond).setRepairSectors(true).setCatchUp(true);
+                        ByteString reads =
+                                issuer.describe(row, null, 0, subject, null, CapabilityRights.READ);
+                        lagging.sources().stream()
+                                .filter(node -> !node.equals(member))
+                                .forEach(node -> order.addReplicas(replica(node, reads)));
+                        return order;
+                    });
+        }
+
+        /** Returns whether the member has caught up as far as it can. */
+        boolean onEnded(NodeId member, CatchUpResult result, @Nullable Throwable failure) {
+            if (failure == null) {
+                results.add(result);
+            } else {
+                reseal = reseal.without(member);
+                failed =
+                        NodeNames.in(nodes).of(member)
+                                + " cannot catch up: "
+                                + Futures.cause(failure).getMessage();
+            }
+            return failure == null;
+        }
+
+        CompletableFuture<Long> seal() {
+            boolean prepared = !reseal.rescues() && !results.contains(CatchUpResult.NEEDS_INSTALL);
+            boolean needed =
+                    !prepared
+                            || !reseal.to().equals(before.replicas())
+                            || (!results.isEmpty() && !mayStayOpen());
+            return (needed
+                            ? change(before, reseal, bytesPerSecond, prepared)
+                            : CompletableFuture.completedFuture(0L))
+                    .thenApply(
+                            more -> {
+                                FsException.require(failed.isEmpty(), Errno.EIO, failed);
+                                return bytes + more;
+                            });
+        }
+
+        private boolean mayStayOpen() {
+            if (!lagging.onlyMissedWrites()) {
+                return false;
+            }
+            if (results.contains(CatchUpResult.NEEDS_SEAL)) {
+                // Programs would wait for a slow disk. The holder of WRITE installs the rest
+                // itself.
+                ChunkRow row = row();
+                boolean busy =
+                        row.lastWriter() != 0
+                                || row.epoch() != Math.max(before.epoch(), row.membersSince());
+                return lagging.first()
+                        && busy
+                        && !row.isShared()
+                        && lagging.members().stream().anyMatch(nodes::isSlow);
+            }
+            return lagging.first() || bytes > 0 || !failed.isEmpty();
+        }
+    }
+
+    /**
+     * Brings the damaged sectors of a replica back from the other replicas. Answers how many have
+     * no good copy.
+     */
     CompletableFuture<Long> repairSectors(ChunkRow row, NodeId node) {
         return order(row, node, null, copying(0), COPY_TIMEOUT_MS)
                 .thenApplyAsync(
@@ -150,13 +342,14 @@ final class MoveDriver {
                                 throw new FsException(Errno.EIO, "a replica has not answered");
                             }
                             lost.onSearched(row.id(), node, reply, clock.nanoTime());
-                            return reply.getBytes();
+                            return (long) reply.getLostSectors();
                         },
                         executor);
     }
 
-    /** Seals the chunk in a fresh epoch, and puts the new set into effect. */
-    private CompletableFuture<Void> seal(ChunkRow before, Reseal reseal, boolean small) {
+    /** Draws a fresh epoch for a seal. Requests for the chunk wait until the work is done. */
+    private <T> CompletableFuture<T> whileClosed(
+            ChunkRow before, Reseal reseal, Function<ChunkRow, CompletableFuture<T>> work) {
         ChunkRow row = log.read(tables -> tables.chunk(before.id()));
         // A rescue may rest on the row's digest, and must not follow another one.
         if (row == null
@@ -169,34 +362,42 @@ final class MoveDriver {
                     new FsException(Errno.EAGAIN, "the chunk has just changed"));
         }
         return layouts.drawForChange(row)
-                .thenComposeAsync(fresh -> sealIn(fresh, reseal, small), executor)
+                .thenComposeAsync(work, executor)
                 .whenCompleteAsync((_, _) -> layouts.endChange(row), executor);
     }
 
-    private CompletableFuture<Void> sealIn(ChunkRow fresh, Reseal reseal, boolean small) {
+    /** Seals the chunk, and puts the new set into effect. */
+    private CompletableFuture<Void> sealIn(
+            ChunkRow fresh, Reseal reseal, boolean small, boolean prepared) {
         long timeoutMs = reseal.whole().isEmpty() ? CHANGE_TIMEOUT_MS : HEAL_TIMEOUT_MS;
-        return order(
+        var sealed =
+                order(
                         fresh,
                         reseal.sealer(),
                         reseal,
                         MoveChunkRequest.newBuilder().setSmall(small),
-                        timeoutMs)
-                .thenComposeAsync(
-                        reply -> {
-                            requireWanted(fresh.replicas(), reseal.to());
-                            var there = reply.getDigest();
-                            var digest = new Digest(there.getHigh(), there.getLow());
-                            return layouts.commitChange(fresh, reseal.to(), digest)
-                                    .thenAcceptAsync(
-                                            row ->
-                                                    onCommitted(
-                                                            fresh.replicas(),
-                                                            row,
-                                                            reseal.sealer(),
-                                                            reply),
-                                            executor);
-                        },
-                        executor);
+                        timeoutMs);
+        if (prepared) {
+            after(CLOSED_MS_MAX)
+                    .execute(
+                            () ->
+                                    sealed.completeExceptionally(
+                                            new FsException(
+                                                    Errno.EAGAIN, "its seal takes too long")));
+        }
+        return sealed.thenComposeAsync(
+                reply -> {
+                    requireWanted(fresh.replicas(), reseal.to());
+                    var there = reply.getDigest();
+                    var digest = new Digest(there.getHigh(), there.getLow());
+                    return layouts.commitChange(fresh, reseal.to(), digest)
+                            .thenAcceptAsync(
+                                    row ->
+                                            onCommitted(
+                                                    fresh.replicas(), row, reseal.sealer(), reply),
+                                    executor);
+                },
+                executor);
     }
 
     /** A drain or a removal has not counted the chunks that were still on their way to the node. */
@@ -282,6 +483,18 @@ final class MoveDriver {
             @Nullable Reseal reseal,
             MoveChunkRequest.Builder order,
             long timeoutMs) {
+        order.setRepairSectors(reseal == null && row.replicas().contains(target));
+        return send(row, target, timeoutMs, subject -> withReplicas(order, row, reseal, subject));
+    }
+
+    /**
+     * @param order makes the order from the subject of the target's certificate
+     */
+    private CompletableFuture<MoveChunkReply> send(
+            ChunkRow row,
+            NodeId target,
+            long timeoutMs,
+            Function<ByteString, MoveChunkRequest.Builder> order) {
         RpcClient client = links.to(target);
         ByteString subject = nodes.subject(target);
         if (client == null || subject == null) {
@@ -289,12 +502,22 @@ final class MoveDriver {
                     new FsException(
                             Errno.EIO, NodeNames.in(nodes).of(target) + " is not connected"));
         }
-        order.setChunk(row.id().value())
-                .setFamily(row.keyId())
-                .setSectors(CHUNK_SECTORS_MAX)
-                .setEpoch(row.epoch())
-                .setCopy(row.origin() != null)
-                .setRepairSectors(reseal == null && row.replicas().contains(target));
+        MoveChunkRequest request =
+                order.apply(subject)
+                        .setChunk(row.id().value())
+                        .setFamily(row.keyId())
+                        .setSectors(CHUNK_SECTORS_MAX)
+                        .setEpoch(row.epoch())
+                        .setCopy(row.origin() != null)
+                        .build();
+        return client.call(RpcMethod.MOVE_CHUNK, request, timeoutMs).thenApply(MoveDriver::taken);
+    }
+
+    private MoveChunkRequest.Builder withReplicas(
+            MoveChunkRequest.Builder order,
+            ChunkRow row,
+            @Nullable Reseal reseal,
+            ByteString subject) {
         ByteString member = describe(asSeen(row, reseal), subject);
         row.replicas().nodes().forEach(node -> order.addReplicas(replica(node, member)));
         if (reseal != null) {
@@ -315,8 +538,7 @@ final class MoveDriver {
                 }
             }
         }
-        return client.call(RpcMethod.MOVE_CHUNK, order.build(), timeoutMs)
-                .thenApply(MoveDriver::taken);
+        return order;
     }
 
     /** The chunk as the capabilities of an order show it to its members. */

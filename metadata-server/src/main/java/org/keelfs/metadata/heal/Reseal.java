@@ -25,4 +25,14 @@ public record Reseal(
     static Reseal open(ReplicaSet set, NodeId sealer) {
         return new Reseal(sealer, set.nodes(), set, List.of(), false);
     }
+
+    /** The same seal, which does not wait for this member. */
+    Reseal without(NodeId member) {
+        return new Reseal(
+                sealer,
+                voters,
+                to,
+                whole.stream().filter(node -> !node.equals(member)).toList(),
+                rescues);
+    }
 }

@@ -102,7 +102,7 @@ public final class Layouts {
                         leases,
                         new LayoutRules(LayoutRules.SEAL_TIMEOUT_NS),
                         epochs::draw,
-                        this::position);
+                        new NodePlacer());
     }
 
     /**
@@ -155,14 +155,25 @@ public final class Layouts {
         return want.getChange() ? ChunkWant.Use.CHANGE : ChunkWant.Use.READ;
     }
 
-    private ReplicaSet position(int replicas, long epoch) {
-        try {
-            ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
-            nodes.notePlaced(chosen);
-            return chosen;
-        } catch (FsException e) {
-            limited.say("position", "Cannot place a chunk: " + e.getMessage());
-            throw e;
+    private final class NodePlacer implements LayoutTable.Placer {
+        @Override
+        public ReplicaSet position(int replicas, long epoch) {
+            try {
+                ReplicaSet chosen = nodes.choose(replicas, epoch, clock.nanoTime());
+                nodes.notePlaced(chosen);
+                return chosen;
+            } catch (FsException e) {
+                limited.say("position", "Cannot place a chunk: " + e.getMessage());
+                throw e;
+            }
+        }
+
+        @Override
+        public boolean hasRoomToCopy(ReplicaSet replicas, boolean forBytes) {
+            return replicas.nodes().stream()
+                            .filter(node -> nodes.hasRoomToCopy(node, forBytes))
+                            .count()
+                    >= replicas.majority();
         }
     }
 

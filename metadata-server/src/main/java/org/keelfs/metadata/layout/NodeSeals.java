@@ -2,7 +2,9 @@ package org.keelfs.metadata.layout;
 
 import com.google.protobuf.ByteString;
 import java.util.ArrayDeque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -41,6 +43,11 @@ final class NodeSeals {
      */
     private static final long QUEUED_MAX_NS = 2_000_000_000L;
 
+    /** A node that was slow or silent as a sealer is the last choice for this long. */
+    private static final long AVOIDED_NS = 60_000_000_000L;
+
+    private static final long SLOW_NS = 1_000_000_000L;
+
     private record Order(
             ChunkRow row,
             @Nullable Hint hint,
@@ -53,6 +60,7 @@ final class NodeSeals {
     private final NodeLinks links;
     private final CapabilityIssuer issuer;
     private final Queue<Order> queued = new ArrayDeque<>();
+    private final Map<NodeId, Long> avoidedUntilNs = new HashMap<>();
     private int running;
 
     NodeSeals(ServiceContext context, NodeTable nodes, NodeLinks links, CapabilityIssuer issuer) {
@@ -83,7 +91,7 @@ final class NodeSeals {
             NodeId sealer = nowNs - order.sinceNs < QUEUED_MAX_NS ? choose(order.row, nowNs) : null;
             RpcClient client = sealer == null ? null : links.to(sealer);
             ByteString subject = sealer == null ? null : nodes.subject(sealer);
-            if (client == null || subject == null) {
+            if (sealer == null || client == null || subject == null) {
                 order.done.completeExceptionally(
                         new FsException(Errno.EAGAIN, "no storage node is free"));
                 continue;
@@ -93,7 +101,8 @@ final class NodeSeals {
                     client.call(RpcMethod.MOVE_CHUNK, request(order, subject, nowNs), TIMEOUT_MS)
                             .thenAccept(NodeSeals::requireSealed)
                             .whenCompleteAsync(
-                                    (_, failure) -> onEnded(order, failure), context.executor());
+                                    (_, failure) -> onEnded(order, sealer, nowNs, failure),
+                                    context.executor());
         }
     }
 
@@ -102,7 +111,11 @@ final class NodeSeals {
         List<NodeId> members = row.replicas().nodes();
         List<NodeId> answering =
                 members.stream().filter(node -> nodes.answers(node, nowNs)).toList();
-        List<NodeId> choice = answering.isEmpty() ? members : answering;
+        List<NodeId> quick =
+                answering.stream()
+                        .filter(node -> nowNs - avoidedUntilNs.getOrDefault(node, nowNs) >= 0)
+                        .toList();
+        List<NodeId> choice = !quick.isEmpty() ? quick : answering.isEmpty() ? members : answering;
         return choice.get(
                 Math.floorMod(Long.hashCode(row.epoch() * 0x9E3779B97F4A7C15L), choice.size()));
     }
@@ -143,7 +156,11 @@ final class NodeSeals {
         }
     }
 
-    private void onEnded(Order order, @Nullable Throwable failure) {
+    private void onEnded(Order order, NodeId sealer, long sentNs, @Nullable Throwable failure) {
+        long nowNs = context.clock().nanoTime();
+        if (nowNs - sentNs > SLOW_NS) {
+            avoidedUntilNs.put(sealer, nowNs + AVOIDED_NS);
+        }
         running--;
         if (failure == null) {
             order.done.complete(null);

@@ -14,9 +14,17 @@ final class MissedChunks {
     /**
      * @param sinceNs when the server last learned of it
      * @param atNs when the chunk is to be compared
-     * @param unrepaired whether the last comparison left the replica behind
      */
-    private record Due(long sinceNs, long atNs, boolean unrepaired) {}
+    private record Due(long sinceNs, long atNs, MissReason reason) {}
+
+    /** Why a replica may be behind, the most harmless reason first. */
+    enum MissReason {
+        /** A write has met a change of the epoch, as after a snapshot. Nothing has failed. */
+        EPOCH_CHANGED,
+        UNACKNOWLEDGED,
+        /** The last comparison left the replica behind. */
+        UNREPAIRED
+    }
 
     private final Map<ChunkId, Due> chunks = new HashMap<>();
 
@@ -24,13 +32,14 @@ final class MissedChunks {
      * Returns false when the list is full. A chunk keeps an earlier time of comparison, or checks
      * in a loop would postpone its repair for good.
      */
-    boolean add(ChunkId chunk, long nowNs, long atNs, boolean unrepaired) {
+    boolean add(ChunkId chunk, long nowNs, long atNs, MissReason reason) {
         if (chunks.size() >= NodeTable.MISSED_CHUNKS_MAX && !chunks.containsKey(chunk)) {
             return false;
         }
         Due old = chunks.get(chunk);
         long firstNs = old != null && atNs - old.atNs() > 0 ? old.atNs() : atNs;
-        chunks.put(chunk, new Due(nowNs, firstNs, unrepaired));
+        MissReason worst = old != null && old.reason.compareTo(reason) > 0 ? old.reason : reason;
+        chunks.put(chunk, new Due(nowNs, firstNs, worst));
         return true;
     }
 
@@ -39,7 +48,16 @@ final class MissedChunks {
     }
 
     long unrepaired() {
-        return chunks.values().stream().filter(Due::unrepaired).count();
+        return chunks.values().stream().filter(due -> due.reason == MissReason.UNREPAIRED).count();
+    }
+
+    /** Whether something has failed, or a comparison is overdue. */
+    boolean hasProblem(long nowNs) {
+        return chunks.values().stream()
+                .anyMatch(
+                        due ->
+                                due.reason != MissReason.EPOCH_CHANGED
+                                        || nowNs - due.atNs > NodeTable.RETRY_NS);
     }
 
     Stream<ChunkId> due(long nowNs) {

@@ -54,7 +54,13 @@ public record MissedWriteTracker(
         }
         long nowNs = clock.nanoTime();
         for (MissedWrite missed : report.getMissedList()) {
-            nodes.onMissed(new NodeId(missed.getNode()), new ChunkId(missed.getChunk()), nowNs);
+            var node = new NodeId(missed.getNode());
+            var chunk = new ChunkId(missed.getChunk());
+            if (missed.getEpochChanged()) {
+                nodes.onEpochMissed(node, chunk, nowNs);
+            } else {
+                nodes.onMissed(node, chunk, nowNs);
+            }
         }
         record();
         return log.syncRead();

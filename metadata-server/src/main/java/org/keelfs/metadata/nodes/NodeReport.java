@@ -17,6 +17,8 @@ import org.keelfs.wire.MessageLimits;
  * @param repairedSectors those of them that are good again
  * @param diskErrors reads that failed
  * @param diskFailing whether there were so many errors that the disk has to be replaced
+ * @param diskStalledMs for which a call to the disk hangs; 0: none does
+ * @param reserveLow whether its reserve has no room for further copies of frozen chunks
  * @param syncs times to sync its log
  * @param certificateUntilMs end of its certificate, milliseconds since 1970; 0: unknown
  * @param lastErrorMs time of the last error in its log, by its own clock; 0: none
@@ -32,6 +34,8 @@ public record NodeReport(
         long repairedSectors,
         long diskErrors,
         boolean diskFailing,
+        long diskStalledMs,
+        boolean reserveLow,
         Latencies syncs,
         long certificateUntilMs,
         long lastErrorMs,
@@ -39,7 +43,21 @@ public record NodeReport(
     /** Of a node that has just started. */
     public static NodeReport started(long totalBytes, long freeBytes, long chunks) {
         return new NodeReport(
-                totalBytes, freeBytes, chunks, 0, 0, 0, 0, 0, false, Latencies.NONE, 0, 0, null);
+                totalBytes,
+                freeBytes,
+                chunks,
+                0,
+                0,
+                0,
+                0,
+                0,
+                false,
+                0,
+                false,
+                Latencies.NONE,
+                0,
+                0,
+                null);
     }
 
     /** Whether the node has told which sectors it cannot read. */

@@ -14,6 +14,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.metadata.monitor.ClockDifference;
+import org.keelfs.metadata.nodes.MissedChunks.MissReason;
 import org.keelfs.metadata.placement.Candidate;
 import org.keelfs.metadata.placement.PlaceableSpace;
 import org.keelfs.metadata.placement.Placement;
@@ -35,6 +36,12 @@ public final class NodeTable {
 
     /** Heartbeats that may be missing: one lost, one late. */
     private static final int MISSED_MAX = 3;
+
+    /** A seal waits for about five syncs of a member. */
+    private static final long SLOW_SYNC_NS = 500_000_000;
+
+    /** With less free space a node refuses a large write. */
+    private static final long FULL_BYTES = 2 << 20;
 
     /** A new replica counts as load for about this many heartbeats. */
     private static final double LOAD_DECAY = 0.9;
@@ -96,6 +103,11 @@ public final class NodeTable {
         /** Whether it was away or missed writes, and its replicas are not yet known to be equal. */
         public boolean mayBeBehind() {
             return next.wasAway || !missed.isEmpty();
+        }
+
+        /** The same without the routine comparisons that follow a change of an epoch. */
+        public boolean isCatchingUp(long nowNs) {
+            return next.wasAway || missed.hasProblem(nowNs);
         }
 
         /** Replicas that did not answer their last comparison, or stayed behind. */
@@ -270,6 +282,12 @@ public final class NodeTable {
     public boolean onHeartbeat(Node node, NodeReport report, long nowNs) {
         boolean fails = report.diskFailing() && !node.report.diskFailing();
         long before = node.report.trafficBytes();
+        if (report.diskStalledMs() > 0) {
+            // A node whose disk hangs is as good as dead, so its silence goes on.
+            node.heardNs = nowNs - Math.max(silenceNs, nowNs - node.heardNs);
+            node.report = report;
+            return fails;
+        }
         if (!isAlive(node.row.id(), nowNs)) {
             node.next = new Comparison(nowNs + SETTLE_NS, true);
         }
@@ -371,19 +389,23 @@ public final class NodeTable {
 
     /** A mount reports a write that a node has not acknowledged. Chunk 0 stands for many. */
     public void onMissed(NodeId id, ChunkId chunk, long nowNs) {
-        compareLater(id, chunk, nowNs, false);
+        compareLater(id, chunk, nowNs, MissReason.UNACKNOWLEDGED);
+    }
+
+    /** The same for a write that the node has refused because of its epoch. */
+    public void onEpochMissed(NodeId id, ChunkId chunk, long nowNs) {
+        compareLater(id, chunk, nowNs, MissReason.EPOCH_CHANGED);
     }
 
     /** A replica has not answered its comparison, or has stayed behind. */
     public void onUnrepaired(NodeId id, ChunkId chunk, long nowNs) {
-        compareLater(id, chunk, nowNs, true);
+        compareLater(id, chunk, nowNs, MissReason.UNREPAIRED);
     }
 
-    private void compareLater(NodeId id, ChunkId chunk, long nowNs, boolean unrepaired) {
+    private void compareLater(NodeId id, ChunkId chunk, long nowNs, MissReason reason) {
         Node node = nodes.get(id);
-        long atNs = unrepaired ? nowNs + RETRY_NS : nowNs;
-        if (node == null
-                || (chunk.value() != 0 && node.missed.add(chunk, nowNs, atNs, unrepaired))) {
+        long atNs = reason == MissReason.UNREPAIRED ? nowNs + RETRY_NS : nowNs;
+        if (node == null || (chunk.value() != 0 && node.missed.add(chunk, nowNs, atNs, reason))) {
             return;
         }
         // A comparison that begins later covers this chunk. An earlier one may be past it.
@@ -512,6 +534,26 @@ public final class NodeTable {
     public boolean isGivenUp(NodeId id) {
         Node node = nodes.get(id);
         return node == null || node.row.draining() || node.row.gone();
+    }
+
+    /** Whether the node has reported that it takes no more sectors. */
+    public boolean isFull(NodeId id) {
+        NodeReport report = reportOf(id);
+        return report.totalBytes() > 0 && report.freeBytes() < FULL_BYTES;
+    }
+
+    /** Whether programs would notice a seal that waits for the disk of this node. */
+    public boolean isSlow(NodeId id) {
+        return nodes.get(id) instanceof Node node
+                && node.recentSyncs().quantileNs(0.99) > SLOW_SYNC_NS;
+    }
+
+    /**
+     * Whether the node has room for a copy of a frozen chunk. A copy for a trim may use its
+     * reserve.
+     */
+    public boolean hasRoomToCopy(NodeId id, boolean forBytes) {
+        return !(forBytes ? isFull(id) : reportOf(id).reserveLow());
     }
 
     private static boolean isLastChoice(Node node) {

@@ -1,8 +1,10 @@
 package org.keelfs.metadata.service;
 
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Function;
@@ -86,8 +88,9 @@ public final class NodeOrders {
                         throw new FsException(Errno.ECANCELED, "the administrator has gone");
                     }
                     if (!request.getForce()) {
-                        requireMajorities(row, answering);
+                        Set<NodeId> staying = requireMajorities(row, answering);
                         requireOtherNodes(row, _ -> true, "add a node first, or use --force");
+                        requireCurrent(row, staying);
                     }
                     long held = heldBy(row);
                     LOG.warn(
@@ -176,7 +179,7 @@ public final class NodeOrders {
                             Errno.EBUSY,
                             before.name() + " is being drained; --force ends the drain");
                 }
-                requireMajorities(before, answering);
+                requireCurrent(before, requireMajorities(before, answering));
             }
             return before.maintainedUntil(nowMs() + request.getMaintenanceMs());
         }
@@ -194,8 +197,11 @@ public final class NodeOrders {
         return before.drainedTo(by);
     }
 
-    /** A node under maintenance may be switched off at any moment, so it does not count. */
-    private void requireMajorities(NodeRow leaving, Set<NodeId> answering) {
+    /**
+     * A node under maintenance may be switched off at any moment, so it does not count. Returns the
+     * nodes that do.
+     */
+    private Set<NodeId> requireMajorities(NodeRow leaving, Set<NodeId> answering) {
         Set<NodeId> staying =
                 others(leaving)
                         .filter(row -> row.maintainedUntilMs() <= nowMs())
@@ -232,6 +238,34 @@ public final class NodeOrders {
         }
         if (answering.contains(leaving.id())) {
             requireVolumes(leaving, replicas -> staying.size() > replicas / 2, why);
+        }
+        return staying;
+    }
+
+    /**
+     * Programs would wait while a seal brings the missed writes. EAGAIN: the command asks again.
+     */
+    private void requireCurrent(NodeRow leaving, Set<NodeId> staying) {
+        Set<NodeId> behind =
+                nodes.all().stream()
+                        .filter(NodeTable.Node::mayBeBehind)
+                        .map(node -> node.row().id())
+                        .filter(staying::contains)
+                        .collect(Collectors.toCollection(TreeSet::new));
+        Set<NodeId> current = new HashSet<>(staying);
+        current.removeAll(behind);
+        if (census.lossOf(leaving.id(), current).withoutMajority() > 0) {
+            String obstacle =
+                    healer.bytesPerSecond() == 0
+                            ? ", but healing is paused"
+                            : behind.stream().anyMatch(nodes::isFull) ? ", but a disk is full" : "";
+            throw new FsException(
+                    obstacle.isEmpty() ? Errno.EAGAIN : Errno.EBUSY,
+                    "%s must catch up before %s leaves%s; use --force to override"
+                            .formatted(
+                                    NodeNames.in(nodes).of(behind.stream().limit(8).toList()),
+                                    leaving.name(),
+                                    obstacle));
         }
     }
 

@@ -262,6 +262,8 @@ public final class NodeService {
                 request.getRepairedSectors(),
                 request.getDiskErrors(),
                 request.getDiskFailing(),
+                request.getDiskStalledMs(),
+                request.getReserveLow(),
                 Latencies.of(request.getSyncs().getCountsList(), request.getSyncs().getSumNs()),
                 request.getCertificateUntilMs(),
                 request.getLastErrorMs(),

@@ -251,7 +251,7 @@ final class VerdictTest {
     }
 
     @Test
-    void aBusySharedChunkIsRepairedOnlyAfterAMissedWrite() {
+    void aBusyChunkIsRepairedOnlyAfterAMissedWrite() {
         for (long writer : new long[] {ChunkRow.SHARED, 3}) {
             Verdict first =
                     look(row -> row.withLastWriter(writer), has(9, 1), has(9, 2), has(9, 3));
@@ -259,7 +259,7 @@ final class VerdictTest {
                     look(row -> row.withLastWriter(writer), has(9, 4), has(9, 5), has(9, 6));
             assertNotNull(second);
             assertFalse(second.confirms(first, false));
-            assertEquals(writer == ChunkRow.SHARED, second.confirms(first, true));
+            assertTrue(second.confirms(first, true));
         }
     }
 }

@@ -1,0 +1,96 @@
+package org.keelfs.metadata.fsck;
+
+import java.util.HashSet;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+import org.keelfs.base.Futures;
+import org.keelfs.metadata.nodes.NodeNames;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.Counter;
+import org.keelfs.wire.proto.InspectProto.ChunkFacts;
+
+/**
+ * Has the nodes read all their replicas, for {@code fsck --deep}. Confined to the check's thread.
+ */
+final class SectorCheck {
+    /** Chunks between two steps of the progress. */
+    private static final int PAGE = 32;
+
+    private final Fsck.Parts parts;
+    private final TableCheck.Steps steps;
+    private final NodeNames names;
+    private final FragmentQuery query;
+
+    SectorCheck(Fsck.Parts parts, TableCheck.Steps steps, NodeNames names) {
+        this.parts = parts;
+        this.steps = steps;
+        this.names = names;
+        this.query = new FragmentQuery(parts, steps, new HashSet<>());
+    }
+
+    /**
+     * Reads everything. Damaged sectors are repaired at once, as after any scrub.
+     *
+     * @param repaired gets the replicas that are good again
+     * @param left gets the other damaged ones, unless the healer knows their sectors as lost
+     */
+    void run(Consumer<Finding> repaired, Consumer<Finding> left) throws InterruptedException {
+        // Newer chunks may come faster than they are read.
+        long newest = parts.log().readCommitted(tables -> tables.counter(Counter.CHUNK));
+        for (List<ChunkRow> rows = rowsAfter(0);
+                !rows.isEmpty() && rows.getFirst().id().value() <= newest;
+                rows = rowsAfter(rows.getLast().id().value())) {
+            var facts =
+                    query.inspect(
+                            rows.stream().flatMap(row -> replicas(row).stream()).toList(),
+                            FragmentQuery.Depth.SECTORS);
+            for (ChunkRow row : rows) {
+                for (FragmentQuery.Held replica : replicas(row)) {
+                    ChunkFacts found = facts.getOrDefault(replica, ChunkFacts.getDefaultInstance());
+                    if (!found.getScrubbed()) {
+                        steps.onUnchecked(row.id());
+                    }
+                    if (found.getDamaged()) {
+                        repair(row, replica.node(), repaired, left);
+                    }
+                }
+            }
+            steps.onRows(rows.size());
+        }
+    }
+
+    private List<ChunkRow> rowsAfter(long chunk) {
+        return parts.log().readCommitted(tables -> tables.chunksAfter(chunk, PAGE));
+    }
+
+    private static List<FragmentQuery.Held> replicas(ChunkRow row) {
+        return row.replicas().nodes().stream()
+                .map(node -> new FragmentQuery.Held(node, row.id()))
+                .toList();
+    }
+
+    private void repair(
+            ChunkRow row, NodeId node, Consumer<Finding> repaired, Consumer<Finding> left) {
+        String detail = row.id() + ": " + names.of(node) + " has damaged sectors";
+        try {
+            long lost =
+                    CheckWaits.await(
+                            CompletableFuture.completedFuture(row)
+                                    .thenComposeAsync(
+                                            _ -> parts.healer().repairSectorsNow(node, row),
+                                            parts.executor()));
+            if (lost == 0) {
+                repaired.accept(finding(row, detail));
+            }
+        } catch (CompletionException e) {
+            left.accept(finding(row, detail + "; not repaired: " + Futures.cause(e).getMessage()));
+        }
+    }
+
+    private static Finding finding(ChunkRow row, String detail) {
+        return new Finding(Finding.Kind.UNDER_REPLICATED, row.inode(), row.id(), detail, null);
+    }
+}
