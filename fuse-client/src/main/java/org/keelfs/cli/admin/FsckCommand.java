@@ -53,7 +53,10 @@ public final class FsckCommand implements Callable<Integer> {
 
     @Option(
             names = "--deep",
-            description = "Also read each fragment of each pack, and check its SHA-256.")
+            description = {
+                "Also read each replica and each fragment, and verify their checksums.",
+                "Nodes repair damaged sectors from other replicas, as after any scrub."
+            })
     boolean deep;
 
     @Option(names = "--json", description = "Print one JSON object at the end.")
@@ -70,7 +73,7 @@ public final class FsckCommand implements Callable<Integer> {
             boolean repaired,
             boolean onlyVersionsDiffer) {}
 
-    private record Result(long left, long orphans, List<FindingLine> findings) {}
+    private record Result(long left, long unchecked, long orphans, List<FindingLine> findings) {}
 
     @Override
     public Integer call() throws Exception {
@@ -121,7 +124,12 @@ public final class FsckCommand implements Callable<Integer> {
                 throw new CliException(ExitCode.FAILURE, reply.getFailed());
             }
             if (json) {
-                JsonOutput.print(new Result(reply.getLeft(), reply.getOrphans(), findings));
+                JsonOutput.print(
+                        new Result(
+                                reply.getLeft(),
+                                reply.getUnchecked(),
+                                reply.getOrphans(),
+                                findings));
             } else {
                 System.out.println(summary(reply, found));
             }
@@ -134,11 +142,20 @@ public final class FsckCommand implements Callable<Integer> {
                 reply.getOrphans() == 0
                         ? ""
                         : "; nodes dropped " + Plural.of(reply.getOrphans(), "orphaned replica");
+        String unchecked =
+                reply.getUnchecked() == 0
+                        ? ""
+                        : "; "
+                                + Plural.of(reply.getUnchecked(), "chunk")
+                                + " could not be checked (being written, or on a node that does not answer)";
         if (reply.getLeft() > 0) {
-            return Plural.of(reply.getLeft(), "problem is", "problems are") + " left" + orphans;
+            return Plural.of(reply.getLeft(), "problem is", "problems are")
+                    + " left"
+                    + unchecked
+                    + orphans;
         }
         String repaired = Plural.of(found, "problem is", "problems are") + " repaired";
-        return (found == 0 ? "clean" : "clean: " + repaired) + orphans;
+        return (found == 0 ? "clean" : "clean: " + repaired) + unchecked + orphans;
     }
 
     private static void print(FsckFinding finding) {

@@ -3,6 +3,8 @@ package org.keelfs.cli.admin;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Errno;
+import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
@@ -76,7 +78,27 @@ public class NodeCommand {
     private static NodeReply change(Target target, ChangeNodeRequest.Builder request)
             throws Exception {
         try (var server = target.admin.connect()) {
-            return server.changeNode(request.build());
+            return whenCaughtUp(() -> server.changeNode(request.build()));
+        }
+    }
+
+    /** Repeats an order while the remaining nodes are behind, and says so. */
+    private static NodeReply whenCaughtUp(Callable<NodeReply> order) throws Exception {
+        String shown = "";
+        while (true) {
+            try {
+                return order.call();
+            } catch (FsException e) {
+                if (e.errno() != Errno.EAGAIN) {
+                    throw e;
+                }
+                String text = "waiting: " + e.getMessage();
+                if (!text.equals(shown)) {
+                    System.err.println(text);
+                    shown = text;
+                }
+            }
+            TimeUnit.MILLISECONDS.sleep(LOOK_MS);
         }
     }
 
@@ -198,7 +220,8 @@ public class NodeCommand {
             description = {
                 "Announces that a storage node is switched off for a while.",
                 "Its chunks stay there, and no other node gets them before that time is over.",
-                "Refused while some would lose their majority."
+                "Refused while some would lose their majority.",
+                "Waits while the remaining nodes catch up on missed writes."
             })
     static final class Maintenance implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -244,7 +267,8 @@ public class NodeCommand {
             description = {
                 "Removes a storage node whose store will never come back.",
                 "Its chunks get other nodes. Refused while some would lose their majority,",
-                "or if too few nodes would be left for new files."
+                "or if too few nodes would be left for new files.",
+                "Waits while the remaining nodes catch up on missed writes."
             })
     static final class Remove implements Callable<Integer> {
         @Mixin Target target = new Target();
@@ -261,7 +285,7 @@ public class NodeCommand {
                             .setId(target.id)
                             .setForce(force);
             try (var server = target.admin.connect()) {
-                var removed = server.removeNode(request.build());
+                var removed = whenCaughtUp(() -> server.removeNode(request.build()));
                 return say(
                         "%s is removed; %s had a replica there"
                                 .formatted(

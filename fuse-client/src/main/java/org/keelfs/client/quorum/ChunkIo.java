@@ -116,6 +116,8 @@ public final class ChunkIo implements AutoCloseable {
 
     private static final long SWEEP_MS = 1_000;
 
+    private static final long SHED_MS = 100;
+
     /** A node that takes longer is a reason to wait. */
     private static final long NOTABLE_NS = 300_000_000;
 
@@ -133,6 +135,7 @@ public final class ChunkIo implements AutoCloseable {
     private static final long LOOK_NS = 50_000;
 
     private final ScheduledFuture<?> sweeping;
+    private final ScheduledFuture<?> shedding;
 
     /** In the order of files, so that forgetting a file costs only its own chunks. */
     private final ConcurrentNavigableMap<ChunkPosition, ChunkState> chunks =
@@ -164,6 +167,9 @@ public final class ChunkIo implements AutoCloseable {
         this.sweeping =
                 timer.scheduleWithFixedDelay(
                         this::sweep, SWEEP_MS, SWEEP_MS, TimeUnit.MILLISECONDS);
+        this.shedding =
+                timer.scheduleWithFixedDelay(
+                        nodes::shedBacklogs, SHED_MS, SHED_MS, TimeUnit.MILLISECONDS);
     }
 
     private void sweep() {
@@ -592,6 +598,7 @@ public final class ChunkIo implements AutoCloseable {
     @Override
     public void close() {
         sweeping.cancel(false);
+        shedding.cancel(false);
         spares().close();
         ticker.close();
         nodes.close();

@@ -172,7 +172,14 @@ final class ChunkOpener {
         var mine = new CompletableFuture<WantAnswer>();
         var others = state.join(create, want.use(), mine);
         if (others != null) {
-            return others;
+            // A reader may have joined a writer, and needs no room itself.
+            return others.exceptionallyCompose(
+                    thrown ->
+                            want.use() == ChunkIo.Use.READ
+                                            && Futures.cause(thrown) instanceof FsException e
+                                            && e.errno() == Errno.ENOSPC
+                                    ? open(List.of(state), List.of(want)).getFirst()
+                                    : others);
         }
         var opening = new Opening(state, want.use(), key, mine, deadlines.next());
         var spare = want.chunkIndex() == 0 ? spares.take(want.inode(), create) : null;

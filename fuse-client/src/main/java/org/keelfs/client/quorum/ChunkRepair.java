@@ -91,6 +91,12 @@ final class ChunkRepair {
 
     /** A node that does not answer is tried now and then. So its return is noticed. */
     private void maybeCatchUp(Target target, long sinceNs, long nowNs) {
+        if (nodes.link(target.node).isOverloaded()
+                && target.chunk.hasMajorityWithout(
+                        target.node,
+                        other -> isSealed(target.chunk, other) && !nodes.isSilent(other))) {
+            return; // The metadata server has the node catch up at its own pace.
+        }
         boolean late = target.chunk.isAwaited(target.node);
         if (late && opener.deadlines().progress().isUnderWay()) {
             return; // The bytes are on their way.

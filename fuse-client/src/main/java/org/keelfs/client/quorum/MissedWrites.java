@@ -70,21 +70,31 @@ public final class MissedWrites {
         }
         if (request instanceof RegisterRequest.Write) {
             if (!excused && !(answer instanceof SectorAnswer.Replied(RegisterReply.Stored _))) {
-                add(node, request.chunk().value());
+                add(
+                        node,
+                        request.chunk().value(),
+                        answer instanceof SectorAnswer.Replied(var reply)
+                                && (reply instanceof RegisterReply.Stale
+                                        || reply instanceof RegisterReply.Unsealed));
             }
             writesInFlight.decrementAndGet();
         }
     }
 
-    private synchronized void add(NodeId node, long chunk) {
-        var missed = MissedWrite.newBuilder().setNode(node.value()).setChunk(chunk).build();
+    private synchronized void add(NodeId node, long chunk, boolean epochChanged) {
+        var missed =
+                MissedWrite.newBuilder()
+                        .setNode(node.value())
+                        .setChunk(chunk)
+                        .setEpochChanged(epochChanged)
+                        .build();
         boolean fits =
                 unreported.size()
                         < MessageLimits.REPORTED_MISSES_MAX - MessageLimits.REPORTED_NODES_MAX;
         unreported.add(
                 fits || unreported.contains(missed)
                         ? missed
-                        : missed.toBuilder().clearChunk().build());
+                        : missed.toBuilder().clearChunk().clearEpochChanged().build());
     }
 
     /** Nodes that did not answer their last request. */

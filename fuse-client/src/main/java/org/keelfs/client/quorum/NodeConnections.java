@@ -8,6 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.keelfs.base.Endpoints;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.SealPermits;
 import org.keelfs.base.ThrottledLog;
 import org.keelfs.model.NodeId;
 import org.keelfs.wire.proto.MetadataProto.Replica;
@@ -33,6 +34,7 @@ public final class NodeConnections implements AutoCloseable {
     private final ReadSources sources;
     private final WriteRelay relay;
     private final MissedWrites missed = new MissedWrites();
+    private final SealPermits sealPermits = new SealPermits();
     private final ConcurrentHashMap<NodeId, Dialed> links = new ConcurrentHashMap<>();
 
     private record Dialed(String name, String host, int port, NodeLink link) {
@@ -110,6 +112,17 @@ public final class NodeConnections implements AutoCloseable {
 
     ReadSources sources() {
         return sources;
+    }
+
+    SealPermits sealPermits() {
+        return sealPermits;
+    }
+
+    /**
+     * Writers may all wait for the buffers that a hung node holds. Call it several times a second.
+     */
+    void shedBacklogs() {
+        links.values().forEach(dialed -> dialed.link.shedBacklog());
     }
 
     /** Bytes that reads have taken from nodes at this distance. */

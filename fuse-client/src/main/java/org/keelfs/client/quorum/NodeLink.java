@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Futures;
 import org.keelfs.buffer.PayloadBuffer;
 import org.keelfs.model.NodeId;
+import org.keelfs.register.RegisterReply;
 import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ValueRun;
 import org.keelfs.rpc.RpcClient;
@@ -53,10 +54,24 @@ final class NodeLink {
     private static final int FULL_OPERATIONS = 16;
 
     /**
-     * Bytes that may wait for a node whose frames take longer than an attempt. One node behind a
-     * narrow line must not take the memory of the others, and so slow down the mount.
+     * Bytes that may wait for an overloaded node. One node with a slow disk or line must not take
+     * the memory of the others, and so slow down the mount.
      */
     private static final int BACKLOG_BYTES_MAX = 8 << 20;
+
+    /** Operations without bytes that may wait for a node although their rounds have ended. */
+    private static final int SMALL_BACKLOG_MAX = 4_096;
+
+    /**
+     * A node is overloaded if a write that a majority has stored has waited this long for its turn.
+     */
+    static final long QUEUED_NS_MAX = 500_000_000;
+
+    /** It then counts as overloaded for this long. Each new trial may delay writers once. */
+    private static final long OVERLOADED_NS = 10_000_000_000L;
+
+    /** A frame that takes longer may have met a narrow line. */
+    private static final long SLOW_FRAME_NS = 1_000_000_000;
 
     /** After a failure or a late answer the node is asked last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
@@ -110,15 +125,18 @@ final class NodeLink {
     @GuardedBy("this")
     private boolean silent;
 
-    /** Whether the last frame with bytes took longer than an attempt. */
-    @GuardedBy("this")
-    private boolean narrow;
+    /** Until when the node counts as overloaded: it is much slower than a majority, or full. */
+    private volatile long overloadedUntilNs = System.nanoTime();
+
+    /** Whether the last long frame took longer than {@link #SLOW_FRAME_NS}. */
+    private volatile boolean slow;
 
     private record Queued(
             Function<NodeId, SignedCapability> capabilities,
             RegisterRequest request,
             AnswerSink sink,
-            int bytes) {}
+            int bytes,
+            long sinceNs) {}
 
     /**
      * @param window null for a frame without bytes
@@ -126,6 +144,18 @@ final class NodeLink {
      */
     private record Frame(
             List<Queued> operations, @Nullable FrameWindow window, int inFlight, long sentNs) {
+        boolean isSatisfied() {
+            return operations.getLast().sink.isSatisfied();
+        }
+
+        int bytes() {
+            int bytes = 0;
+            for (Queued each : operations) {
+                bytes += each.bytes;
+            }
+            return bytes;
+        }
+
         int writtenBytes() {
             int bytes = 0;
             for (Queued each : operations) {
@@ -204,6 +234,20 @@ final class NodeLink {
         return client.progress().isUnderWay() || pushes.progress().isUnderWay();
     }
 
+    /** Whether nothing shows that the line to this node is narrow or cut. */
+    boolean isQuick() {
+        return !slow && !isSilent() && !isTransferring();
+    }
+
+    /** Whether the node has lately been too slow or too full for the writes of this mount. */
+    boolean isOverloaded() {
+        return System.nanoTime() - overloadedUntilNs < 0;
+    }
+
+    private void onOverloaded() {
+        overloadedUntilNs = System.nanoTime() + OVERLOADED_NS;
+    }
+
     /** The node has failed, was late, or is silent at the metadata server. */
     void onTrouble() {
         troubleNs = System.nanoTime() | 1;
@@ -234,7 +278,8 @@ final class NodeLink {
             for (RegisterRequest request : requests) {
                 int bytes = RegisterCodec.bytesMax(request);
                 boolean isLarge = RegisterCodec.valueBytes(request) > 0;
-                (isLarge ? large : small).addLast(new Queued(capabilities, request, sink, bytes));
+                (isLarge ? large : small)
+                        .addLast(new Queued(capabilities, request, sink, bytes, System.nanoTime()));
                 largeBytes += isLarge ? bytes : 0;
             }
         }
@@ -260,15 +305,26 @@ final class NodeLink {
         }
     }
 
-    private void shedBacklog() {
-        List<Queued> waiting = List.of();
+    /**
+     * Fails the operations for which the mount should not wait. Shed writes are missed runs (R5).
+     */
+    void shedBacklog() {
+        var waiting = new ArrayList<Queued>();
         synchronized (this) {
+            if (large.peekFirst() instanceof Queued oldest
+                    && oldest.sink.isSatisfied()
+                    && System.nanoTime() - oldest.sinceNs > QUEUED_NS_MAX) {
+                onOverloaded();
+            }
             if (silent) {
-                waiting = List.copyOf(large);
+                waiting.addAll(large);
                 large.clear();
                 largeBytes = 0;
-            } else if (narrow && largeBytes > BACKLOG_BYTES_MAX) {
-                waiting = takeSatisfied();
+            } else if (largeBytes > BACKLOG_BYTES_MAX && isOverloaded()) {
+                largeBytes -= takeSatisfied(large, waiting);
+            }
+            if (small.size() > SMALL_BACKLOG_MAX && small.getFirst().sink.isSatisfied()) {
+                int _ = takeSatisfied(small, waiting);
             }
         }
         for (Queued operation : waiting) {
@@ -277,19 +333,18 @@ final class NodeLink {
         }
     }
 
-    /** Takes the waiting operations that a majority has answered without this node. */
-    @GuardedBy("this")
-    private List<Queued> takeSatisfied() {
-        var taken = new ArrayList<Queued>();
-        for (var each = large.iterator(); each.hasNext(); ) {
+    /** Moves the operations that a majority has answered without this node. Returns their bytes. */
+    private static int takeSatisfied(ArrayDeque<Queued> from, List<Queued> into) {
+        int bytes = 0;
+        for (var each = from.iterator(); each.hasNext(); ) {
             Queued operation = each.next();
             if (operation.sink.isSatisfied()) {
                 each.remove();
-                largeBytes -= operation.bytes;
-                taken.add(operation);
+                bytes += operation.bytes;
+                into.add(operation);
             }
         }
-        return taken;
+        return bytes;
     }
 
     private void drain() {
@@ -395,13 +450,15 @@ final class NodeLink {
         }
         synchronized (this) {
             if (frame.window != null) {
-                if (reply == null) {
+                if (reply == null || (isOverloaded() && frame.isSatisfied())) {
                     frame.window.onCongestion();
                 } else {
                     frame.window.onAnswer(frame.inFlight, frame.sentNs, nowNs);
                 }
                 largeFrames--;
-                narrow = nowNs - frame.sentNs > attemptMs * 1_000_000;
+                if (frame.bytes() >= FULL_BYTES) {
+                    slow = nowNs - frame.sentNs > SLOW_FRAME_NS;
+                }
             } else {
                 smallFrames--;
             }
@@ -448,6 +505,10 @@ final class NodeLink {
         }
         for (int i = 0; i < answers.size(); i++) {
             Queued operation = frame.operations.get(i);
+            if (answers.get(i) instanceof SectorAnswer.Replied(RegisterReply.Refused(var reason))
+                    && reason == RegisterReply.Reason.NO_SPACE) {
+                onOverloaded();
+            }
             operation.sink.onAnswer(node, operation.request, answers.get(i), reply.payload());
         }
     }

@@ -14,6 +14,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -480,6 +481,14 @@ public class OpenChunk {
     boolean isAwaited(NodeId node) {
         AtomicInteger count = onTheirWay.get(node);
         return count != null && count.get() > 0;
+    }
+
+    /** Whether the other replicas that pass the test are a majority. */
+    boolean hasMajorityWithout(NodeId node, Predicate<NodeId> counts) {
+        return grant.set().nodes().stream()
+                        .filter(other -> !other.equals(node) && counts.test(other))
+                        .count()
+                >= grant.set().majority();
     }
 
     /**

@@ -17,7 +17,9 @@ import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.RequestsInFlight;
 import org.keelfs.register.Round;
 import org.keelfs.register.RoundEffects;
+import org.keelfs.register.SealRound;
 import org.keelfs.register.WriteRound;
+import org.keelfs.replicaset.CatchUp;
 import org.keelfs.wire.SectorAnswer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,11 +37,16 @@ final class RoundDriver<O> implements AnswerSink {
     private final OpenChunk chunk;
     private final Round<O> round;
     private final CompletableFuture<O> done = new CompletableFuture<>();
-    private final List<PayloadBuffer> held = new ArrayList<>();
+    private final List<HeldFrame> held = new ArrayList<>();
     private final RequestsInFlight inFlight = new RequestsInFlight();
     private volatile long nextDeadlineNs = Long.MAX_VALUE;
     private volatile boolean finished;
     private final long sinceNs = System.nanoTime();
+
+    /** Of a seal that has asked for timestamps. Its requests wait for the permit. */
+    private volatile @Nullable CompletableFuture<Void> permit;
+
+    private record HeldFrame(RegisterRequest request, PayloadBuffer bytes) {}
 
     private final class Effects implements RoundEffects<O> {
         /** By node, so that the requests to one node leave together. */
@@ -56,6 +63,14 @@ final class RoundDriver<O> implements AnswerSink {
             if (!inFlight.add(to, request)) {
                 return;
             }
+            if (request instanceof RegisterRequest.Stamps
+                    && round instanceof SealRound
+                    && permit == null) {
+                var acquired = chunk.nodes().sealPermits().acquire();
+                permit = acquired;
+                var _ = done.whenComplete((_, _) -> chunk.nodes().sealPermits().release(acquired));
+            }
+
             // Still under the lock. After it an answer may end the round, which gives its bytes
             // back.
             NodeLink.retain(request);
@@ -66,6 +81,19 @@ final class RoundDriver<O> implements AnswerSink {
         public void finish(O result) {
             outcome = result;
             finished = true;
+        }
+
+        @Override
+        @SuppressWarnings("ReferenceEquality") // Another transfer may have sent an equal FETCH.
+        public void release(RegisterRequest fetch) {
+            for (var frames = held.iterator(); frames.hasNext(); ) {
+                HeldFrame frame = frames.next();
+                if (frame.request == fetch) {
+                    frame.bytes.release();
+                    frames.remove();
+                    return;
+                }
+            }
         }
     }
 
@@ -90,13 +118,13 @@ final class RoundDriver<O> implements AnswerSink {
 
     /** Releases the frames that hold the round's values. */
     void release() {
-        List<PayloadBuffer> frames;
+        List<HeldFrame> frames;
         synchronized (chunk) {
             finished = true;
             frames = List.copyOf(held);
             held.clear();
         }
-        frames.forEach(PayloadBuffer::release);
+        frames.forEach(frame -> frame.bytes.release());
     }
 
     @Override
@@ -110,8 +138,9 @@ final class RoundDriver<O> implements AnswerSink {
                     enter(
                             (r, out) -> {
                                 if (reply instanceof RegisterReply.Values && !finished) {
-                                    held.add(frame.retain());
+                                    held.add(new HeldFrame(request, frame.retain()));
                                 }
+                                var _ = inFlight.onReply(reply, System.nanoTime());
                                 inFlight.remove(from, request);
                                 r.onReply(from, request, reply, roundTimeNs(), out);
                             });
@@ -173,12 +202,22 @@ final class RoundDriver<O> implements AnswerSink {
             enter(
                     (r, out) ->
                             out.overdue =
-                                    inFlight.tick(
-                                            r,
-                                            System.nanoTime(),
-                                            chunk.nodes()::isTransferring,
-                                            out));
+                                    inFlight.tick(r, System.nanoTime(), this::awaitsTransfer, out));
         }
+    }
+
+    /** One bad link holds up no round that a majority with quick links can finish. */
+    private boolean awaitsTransfer(NodeId node) {
+        NodeConnections nodes = chunk.nodes();
+        return nodes.isTransferring(node)
+                && (round instanceof CatchUp
+                        || !chunk.hasMajorityWithout(node, other -> nodes.link(other).isQuick()));
+    }
+
+    private void transmit(Effects effects) {
+        effects.outgoing.forEach(
+                (node, requests) ->
+                        chunk.nodes().link(node).send(chunk::capability, requests, this));
     }
 
     private void enter(BiConsumer<Round<O>, Effects> input) {
@@ -210,9 +249,11 @@ final class RoundDriver<O> implements AnswerSink {
                     .offer(chunk::capability, effects.fresh, effects.outgoing.keySet(), this)
                     .forEach(effects.outgoing::remove);
         }
-        effects.outgoing.forEach(
-                (node, requests) ->
-                        chunk.nodes().link(node).send(chunk::capability, requests, this));
+        if (permit instanceof CompletableFuture<Void> awaited) {
+            var _ = awaited.thenRun(() -> transmit(effects));
+        } else {
+            transmit(effects);
+        }
         if (finished) {
             chunk.ticker().remove(this);
         }

@@ -232,7 +232,7 @@ public final class WriteRelay {
                 run.link(node)
                         .client()
                         .call(RpcMethod.SECTORS, run.frame(node), config.attemptMs())
-                        .thenApply(reply -> answerOf(reply, push.relay, run.link(node)))
+                        .thenApply(reply -> answerOf(reply, push.relay, run, node))
                         .whenComplete(
                                 (answer, _) -> {
                                     if (answer == null) {
@@ -249,11 +249,15 @@ public final class WriteRelay {
     }
 
     /** Null: the node has not done the write. */
-    private @Nullable SectorAnswer answerOf(RpcReply reply, NodeId relay, NodeLink from) {
+    private @Nullable SectorAnswer answerOf(
+            RpcReply reply, NodeId relay, RelayedRun run, NodeId node) {
         try {
             SectorBatchReply batch = reply.decode(SectorBatchReply.parser());
             if (batch.getCrowded()) {
-                from.onCrowded();
+                run.link(node).onCrowded();
+            }
+            if (run.sink().isSatisfied() && batch.getHeldUs() * 1_000L > NodeLink.QUEUED_NS_MAX) {
+                shun(node, "its disk is slow"); // Only its link can shed writes.
             }
             synchronized (this) {
                 policy.onAnswer(batch.getCrowded());
