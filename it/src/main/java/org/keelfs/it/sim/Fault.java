@@ -55,6 +55,14 @@ final class Fault {
         if (scheduler.chance(options.healerPercent)) {
             cluster.healing.healOne();
         }
+        if (options.pullPercent > 0 && scheduler.chance(options.pullPercent)) {
+            cluster.healing.pullOne();
+        }
+        if (options.slowDiskPercent > 0 && scheduler.chance(options.slowDiskPercent)) {
+            long forNs = scheduler.between(ISOLATED_MIN_NS, ISOLATED_MAX_NS);
+            cluster.node(pick(cluster.living()))
+                    .slowDisk(scheduler.chance(50) ? forNs : forNs / 8, forNs);
+        }
         if (scheduler.chance(options.snapshotPercent)) {
             cluster.snapshots.step();
         }

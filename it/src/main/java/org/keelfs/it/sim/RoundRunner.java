@@ -21,6 +21,7 @@ final class RoundRunner<O> implements RoundEffects<O> {
     private final Round<O> round;
     private long armedNs = Long.MAX_VALUE;
     private @Nullable O outcome;
+    private boolean ended;
 
     /**
      * @param gate delivers messages to the endpoint: now, later (paused) or never (dead)
@@ -88,15 +89,25 @@ final class RoundRunner<O> implements RoundEffects<O> {
     @Override
     public void send(NodeId to, RegisterRequest request) {
         cluster.trace("%d -> %s %s", endpoint, to, request);
-        cluster.network.send(
-                endpoint,
-                to.value(),
-                () ->
-                        cluster.node(to)
-                                .receive(
-                                        request,
-                                        membership.apply(to),
-                                        reply -> answer(to, request, reply)));
+        cluster.network.send(endpoint, to.value(), () -> arrive(to, request));
+    }
+
+    /** A late WRITE may still be in its client's queue, and be shed there. */
+    private void arrive(NodeId to, RegisterRequest request) {
+        int shedPercent =
+                ended && request instanceof RegisterRequest.Write && !cluster.healed()
+                        ? cluster.options.shedPercent
+                        : 0;
+        if (shedPercent > 0 && cluster.scheduler.chance(shedPercent)) {
+            gate.accept(
+                    () -> {
+                        round.onFailure(to, request, cluster.scheduler.nowNs(), this);
+                        settle();
+                    });
+        } else {
+            cluster.node(to)
+                    .receive(request, membership.apply(to), reply -> answer(to, request, reply));
+        }
     }
 
     private void answer(NodeId from, RegisterRequest request, RegisterReply reply) {
@@ -117,5 +128,6 @@ final class RoundRunner<O> implements RoundEffects<O> {
     public void finish(O result) {
         Invariant.check(outcome == null, "a round finishes once");
         outcome = result;
+        ended = true;
     }
 }

@@ -11,6 +11,8 @@ import org.keelfs.register.ReplicaRecord;
 final class SimDisk {
     private final List<ReplicaRecord> log = new ArrayList<>();
     private int durable;
+    private long slowNs;
+    private long slowUntilNs;
 
     long append(ReplicaRecord record) {
         log.add(record);
@@ -23,6 +25,17 @@ final class SimDisk {
 
     long durable() {
         return durable;
+    }
+
+    /** Each sync takes so much longer, until this time. */
+    void slowDown(long eachNs, long untilNs) {
+        slowNs = eachNs;
+        slowUntilNs = untilNs;
+    }
+
+    /** The delay of a sync that begins now. */
+    long delayNs(long nowNs) {
+        return Math.clamp(slowUntilNs - nowNs, 0, slowNs);
     }
 
     /** A sync that began at this position has succeeded. */

@@ -1,6 +1,8 @@
 package org.keelfs.it.sim;
 
 import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
 import org.keelfs.model.ReplicaSet;
@@ -9,11 +11,16 @@ import org.keelfs.namespace.ChunkRow;
 import org.keelfs.register.ChunkGrant;
 import org.keelfs.register.ChunkGrant.Mode;
 import org.keelfs.register.CounterSource;
+import org.keelfs.register.Membership;
+import org.keelfs.register.RegisterReply;
+import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.SealOutcome;
 import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
+import org.keelfs.register.StampRun;
 import org.keelfs.register.WholeChunk;
 import org.keelfs.replicaset.CatchUp;
+import org.keelfs.replicaset.ReplicaPull;
 
 /**
  * Drives changes of the replica set, as the metadata server's healer does. Gives up waiting at
@@ -213,5 +220,68 @@ final class SimHealing {
                 null,
                 true,
                 _ -> {});
+    }
+
+    /**
+     * A member reads what it has missed, as {@code ReplicaPuller} does. Any message may be late.
+     */
+    void pullOne() {
+        var row = cluster.metadata.chunk();
+        if (row == null || !row.opened()) {
+            return;
+        }
+        var others = new ArrayList<>(row.replicas().nodes());
+        SimNode member = cluster.node(others.remove(cluster.scheduler.below(others.size())));
+        if (cluster.scheduler.chance(50)) {
+            others.remove(cluster.scheduler.below(others.size()));
+        }
+        var question = new RegisterRequest.Stamps(row.id(), row.epoch(), cluster.whole());
+        ReplicaPull pull = cluster.rules.pull(question);
+        for (NodeId source : List.copyOf(others)) {
+            ask(
+                    row,
+                    member,
+                    source,
+                    question,
+                    reply -> {
+                        if (reply instanceof RegisterReply.StampsAnswer stamps
+                                && others.remove(source)) {
+                            pull.onStamps(source, stamps);
+                            if (others.isEmpty()) {
+                                read(row, member, pull);
+                            }
+                        }
+                    });
+        }
+    }
+
+    private void read(ChunkRow row, SimNode member, ReplicaPull pull) {
+        for (StampRun missing : pull.plan(member.stamps(row.id()))) {
+            NodeId source = pull.sources().get(cluster.scheduler.below(pull.sources().size()));
+            ask(
+                    row,
+                    member,
+                    source,
+                    pull.read(missing.run()),
+                    reply -> {
+                        if (reply instanceof RegisterReply.Values(var values)) {
+                            member.catchUp(row.id(), row.epoch(), pull.take(values));
+                        }
+                    });
+        }
+    }
+
+    private void ask(
+            ChunkRow row,
+            SimNode from,
+            NodeId to,
+            RegisterRequest request,
+            Consumer<RegisterReply> then) {
+        var reader = new Membership(true, row.membersSince(), 0, null);
+        Consumer<RegisterReply> back =
+                reply ->
+                        cluster.network.send(to.value(), from.id.value(), () -> then.accept(reply));
+        cluster.network.send(
+                from.id.value(), to.value(), () -> cluster.node(to).receive(request, reader, back));
     }
 }

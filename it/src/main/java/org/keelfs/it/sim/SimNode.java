@@ -17,6 +17,7 @@ import org.keelfs.register.ReplicaEffects;
 import org.keelfs.register.ReplicaRecord;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaState;
+import org.keelfs.register.StampRun;
 import org.keelfs.register.ValueRun;
 
 /**
@@ -142,6 +143,34 @@ final class SimNode {
         }
     }
 
+    void slowDisk(long eachNs, long forNs) {
+        disk.slowDown(eachNs, cluster.scheduler.nowNs() + forNs);
+    }
+
+    List<StampRun> stamps(ChunkId chunk) {
+        return table.stamps(chunk, cluster.whole());
+    }
+
+    /**
+     * Values of a catch-up arrive. Checks the invariants of R7 that no history of root mounts
+     * shows.
+     */
+    void catchUp(ChunkId chunk, long epoch, List<ValueRun> values) {
+        if (!up) {
+            return;
+        }
+        var before = state(chunk);
+        boolean _ = register.onCatchUp(chunk, epoch, values, effects());
+        if (state(chunk) instanceof ReplicaState after && !after.equals(before)) {
+            cluster.trace("%s catches up in %d: %s", id, epoch, values);
+            Invariant.check(
+                    before == null || before.promised() <= epoch,
+                    "no catch-up follows a later promise");
+            Invariant.check(after.promised() >= epoch, "no older capability reads a catch-up");
+        }
+        maybeSync();
+    }
+
     /** An order to drop or give away a chunk arrives. */
     void drop(ChunkId chunk, long fencedEpoch, boolean tombstone) {
         if (up) {
@@ -203,7 +232,8 @@ final class SimNode {
         long upTo = disk.appended();
         int in = incarnation;
         cluster.scheduler.after(
-                cluster.scheduler.between(SYNC_MIN_NS, SYNC_MAX_NS),
+                disk.delayNs(cluster.scheduler.nowNs())
+                        + cluster.scheduler.between(SYNC_MIN_NS, SYNC_MAX_NS),
                 id.value(),
                 () -> {
                     if (in == incarnation) {

@@ -84,6 +84,15 @@ public final class SimOptions {
     /** A healer that is not the holder catches a replica up (R7). */
     public int healerPercent;
 
+    /** A member reads what it has missed from the others (R7). */
+    public int pullPercent;
+
+    /** The syncs of a node are slow for a while, or hang. */
+    public int slowDiskPercent;
+
+    /** Chance that a client gives up a request whose round has ended. */
+    public int shedPercent;
+
     public int failedSyncPercent;
     public int damagePercent;
     public int hints = 80;
@@ -160,6 +169,9 @@ public final class SimOptions {
             o.clients += o.mounted ? 1 : 0;
             o.interruptPercent = sometimes(random, 100);
         }
+        o.pullPercent = sometimes(random, 90);
+        o.slowDiskPercent = sometimes(random, 30);
+        o.shedPercent = sometimes(random, 100);
         return o;
     }
 
@@ -190,6 +202,7 @@ public final class SimOptions {
         powerCutPercent = 15;
         crashPercent /= 3;
         isolatePercent /= 3;
+        slowDiskPercent /= 3;
         freezePercent /= 3;
         clientCrashPercent /= 3;
         setChangePercent /= 3;

@@ -21,6 +21,7 @@ import org.keelfs.register.CopySeal;
 import org.keelfs.register.CounterSource;
 import org.keelfs.register.ReadOutcome;
 import org.keelfs.register.ReadRound;
+import org.keelfs.register.RegisterRequest;
 import org.keelfs.register.ReplicaRegister;
 import org.keelfs.register.ReplicaTable;
 import org.keelfs.register.Round;
@@ -35,6 +36,7 @@ import org.keelfs.register.WholeChunk;
 import org.keelfs.register.WriteOutcome;
 import org.keelfs.register.WriteRound;
 import org.keelfs.replicaset.CatchUp;
+import org.keelfs.replicaset.ReplicaPull;
 
 /**
  * Makes the product's state machines for a simulated cluster. A mutant returns a broken subclass or
@@ -75,6 +77,10 @@ public class SimRules {
 
     public <R> ReplicaRegister<R> replica(ReplicaTable table) {
         return new ReplicaRegister<>(table);
+    }
+
+    public ReplicaPull pull(RegisterRequest.Stamps question) {
+        return new ReplicaPull(question);
     }
 
     /** Whether tables are inconsistent on purpose, so that their invariants mean nothing. */

@@ -203,6 +203,27 @@ final class ClientMutants {
         }
     }
 
+    /** A shed run counts as acknowledged. */
+    static final class ShedRunCounts extends SimRules {
+        @Override
+        public WriteRound write(
+                ChunkSession session, SectorRun run, @Nullable Payload payload, RoundTimes times) {
+            return new WriteRound(session, run, session.nextTimestamp(), payload, times) {
+                @Override
+                public void onFailure(
+                        NodeId from,
+                        RegisterRequest request,
+                        long nowNs,
+                        RoundEffects<WriteOutcome> out) {
+                    super.onFailure(from, request, nowNs, out);
+                    if (isFinished()) {
+                        session.onAcknowledged(from, run, request().timestamp());
+                    }
+                }
+            };
+        }
+    }
+
     /** Asks any replica for bytes, whatever it missed. */
     static final class ReadsFromAny extends SimRules.SimSession {
         ReadsFromAny(SimRules.SessionParts parts) {

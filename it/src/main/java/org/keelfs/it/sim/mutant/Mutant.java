@@ -115,6 +115,23 @@ public enum Mutant {
     READS_ONE_REPLICA_WITHOUT_A_LEASE(ClientMutants.IgnoresLease::new, Mutant::partitions),
     SET_COMMITTED_BEFORE_INSTALL(ServerMutants.CommitsBeforeInstall::new, Mutant::setChanges),
     REPLICA_LEFT_BEHIND(ServerMutants.HealsMajority::new, Mutant::losses),
+    PULL_OVERWRITES_A_NEWER_VALUE(NodeMutants.PullOverwrites::new, Mutant::pullsAlone),
+    PULL_SEALS_THE_REPLICA(() -> new NodeMutants.PullLeavesWrongState(true), Mutant::pulls),
+    PULL_WITHOUT_A_PROMISE(() -> new NodeMutants.PullLeavesWrongState(false), Mutant::pulls),
+    PULL_AFTER_A_LATER_PROMISE(NodeMutants.PullIgnoresPromise::new, Mutant::pulls),
+    PULL_FROM_AN_OLDER_SEAL(
+            NodeMutants.PullFromOlderSeal::new,
+            o -> {
+                pulls(o);
+                doubts(o);
+                o.writePercent = 20;
+            }),
+    SHED_RUN_COUNTS(
+            ClientMutants.ShedRunCounts::new,
+            o -> {
+                alone(o);
+                o.shedPercent = 100;
+            }),
     INSTALL_HALF_APPLIED(
             NodeMutants.InstallHalfApplied::new,
             o -> {
@@ -271,6 +288,22 @@ public enum Mutant {
         o.lossPercent = 15;
         o.isolatePercent = 60;
         o.latePercent = 5;
+    }
+
+    private static void pulls(SimOptions o) {
+        losses(o);
+        o.pullPercent = 100;
+        o.slowDiskPercent = 10;
+        o.latePercent = 15;
+        o.sectors = 3;
+        o.operationsPerClient = 20;
+        o.faultSteps = 40;
+    }
+
+    private static void pullsAlone(SimOptions o) {
+        pulls(o);
+        o.clients = 1;
+        o.operationsPerClient = 40;
     }
 
     private static void crashes(SimOptions o) {

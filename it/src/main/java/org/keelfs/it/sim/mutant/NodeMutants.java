@@ -6,6 +6,7 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimRules;
 import org.keelfs.model.ChunkId;
+import org.keelfs.model.NodeId;
 import org.keelfs.model.SectorRun;
 import org.keelfs.model.Timestamp;
 import org.keelfs.register.Digest;
@@ -22,6 +23,7 @@ import org.keelfs.register.SealPlan;
 import org.keelfs.register.SealRound;
 import org.keelfs.register.SectorHash;
 import org.keelfs.register.ValueRun;
+import org.keelfs.replicaset.ReplicaPull;
 
 /** Storage nodes that break one rule. */
 final class NodeMutants {
@@ -139,6 +141,99 @@ final class NodeMutants {
                 @Override
                 protected boolean isNonVoting(Membership membership) {
                     return false;
+                }
+            };
+        }
+    }
+
+    /** A catch-up replaces a value that was written meanwhile. */
+    static final class PullOverwrites extends SimRules {
+        @Override
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new ReplicaRegister<>(table) {
+                @Override
+                protected boolean catchesUp(Timestamp read, Timestamp inPlace) {
+                    return true;
+                }
+            };
+        }
+    }
+
+    /** A catch-up seals the replica in its epoch, or else promises nothing. */
+    static final class PullLeavesWrongState extends SimRules {
+        private final boolean seals;
+
+        PullLeavesWrongState(boolean seals) {
+            this.seals = seals;
+        }
+
+        @Override
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new ReplicaRegister<>(table) {
+                @Override
+                public boolean onCatchUp(
+                        ChunkId chunk, long epoch, List<ValueRun> values, ReplicaEffects<R> out) {
+                    return super.onCatchUp(
+                            chunk,
+                            epoch,
+                            values,
+                            broken(out, seals ? epoch : promised(table, chunk)));
+                }
+            };
+        }
+
+        private <R> ReplicaEffects<R> broken(ReplicaEffects<R> out, long promised) {
+            return new Passing<>(out) {
+                @Override
+                public long append(ReplicaRecord record) {
+                    var put = (ReplicaRecord.Put) record;
+                    var state =
+                            new ReplicaState(
+                                    put.state().status(),
+                                    promised,
+                                    seals ? promised : put.state().sealed(),
+                                    put.state().digest());
+                    return super.append(new ReplicaRecord.Put(put.chunk(), state, put.values()));
+                }
+            };
+        }
+    }
+
+    private static long promised(ReplicaTable table, ChunkId chunk) {
+        return table.state(chunk) instanceof ReplicaState state ? state.promised() : 0;
+    }
+
+    /** A catch-up goes on after a later promise. */
+    static final class PullIgnoresPromise extends SimRules {
+        @Override
+        public <R> ReplicaRegister<R> replica(ReplicaTable table) {
+            return new ReplicaRegister<>(table) {
+                @Override
+                public boolean onCatchUp(
+                        ChunkId chunk, long epoch, List<ValueRun> values, ReplicaEffects<R> out) {
+                    return super.onCatchUp(
+                            chunk, Math.max(epoch, promised(table, chunk)), values, out);
+                }
+            };
+        }
+    }
+
+    /** A catch-up FETCHes from a member that has missed the seal. */
+    static final class PullFromOlderSeal extends SimRules {
+        @Override
+        public ReplicaPull pull(RegisterRequest.Stamps question) {
+            return new ReplicaPull(question) {
+                @Override
+                public void onStamps(NodeId from, RegisterReply.StampsAnswer answer) {
+                    super.onStamps(
+                            from,
+                            new RegisterReply.StampsAnswer(
+                                    answer.stamps(), question.epoch(), answer.digest()));
+                }
+
+                @Override
+                public RegisterRequest read(SectorRun range) {
+                    return new RegisterRequest.Fetch(question.chunk(), question.epoch(), range);
                 }
             };
         }
