@@ -9,7 +9,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -19,6 +21,7 @@ import org.awaitility.core.ConditionTimeoutException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.it.cluster.Background;
 import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.GrayFailure;
 import org.keelfs.it.cluster.MetadataServers;
 import org.keelfs.it.cluster.Shell;
 import org.keelfs.report.ClusterReport;
@@ -80,6 +83,8 @@ final class ChaosCluster {
                 .racks(RACKS)
                 .mounts(MOUNTS)
                 .optimized()
+                // Less than the maps of the aged images.
+                .setting("index-memory", "1M")
                 .setting("heartbeat", 300 * slowdown + "ms")
                 .setting("heal-after", 3 * slowdown + "s");
     }
@@ -194,6 +199,23 @@ final class ChaosCluster {
         cluster.servers().setCutOff(running(node), true);
         runFor(time);
         cluster.servers().setCutOff(running(node), false);
+    }
+
+    void degrade(String part, GrayFailure failure, Duration time) {
+        String name = running(part);
+        note(
+                "%s has %s for %d s"
+                        .formatted(
+                                name,
+                                failure.name().toLowerCase(Locale.ROOT).replace('_', ' '),
+                                time.toSeconds()));
+        failure.during(cluster, name, () -> runFor(time));
+        cluster.servers().awaitCaughtUp();
+    }
+
+    /** The leader or a follower. */
+    String anyMember(Random random) {
+        return random.nextInt(3) == 0 ? cluster.servers().followers().getFirst() : leader();
     }
 
     /**

@@ -2,10 +2,12 @@ package org.keelfs.it.chaos;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import org.keelfs.it.cluster.Background;
+import org.keelfs.it.cluster.GrayFailure;
 
 /**
  * All faults of a run. A fault begins when all chunks have all replicas. It leaves each chunk a
@@ -142,6 +144,29 @@ enum ChaosFault {
         }
     },
 
+    SLOW("the disk of a node is slow or hangs for up to 20 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.degrade(choice.node(), diskFailure(choice), degraded(choice));
+        }
+    },
+    STALL("the disk of a metadata server is slow or hangs for up to 20 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.degrade(
+                    cluster.anyMember(choice.random()), diskFailure(choice), degraded(choice));
+        }
+    },
+    LOSSY("a node or a metadata server loses a third of its packets for up to 20 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            String part =
+                    choice.random().nextBoolean()
+                            ? choice.node()
+                            : cluster.anyMember(choice.random());
+            cluster.degrade(part, GrayFailure.PACKET_LOSS, degraded(choice));
+        }
+    },
     FILL("the disk of a node is full for 20 s, with or without its reserve") {
         @Override
         void inject(ChaosCluster cluster, Choice choice) {
@@ -178,7 +203,16 @@ enum ChaosFault {
 
     /** Whether the fault needs several metadata servers, which come with network namespaces. */
     boolean needsNamespaces() {
-        return this == FAILOVER || this == FREEZE || this == ISOLATE || this == CUT;
+        return EnumSet.of(FAILOVER, FREEZE, ISOLATE, CUT, STALL, LOSSY).contains(this);
+    }
+
+    private static GrayFailure diskFailure(Choice choice) {
+        var all = List.copyOf(EnumSet.complementOf(EnumSet.of(GrayFailure.PACKET_LOSS)));
+        return all.get(choice.random().nextInt(all.size()));
+    }
+
+    private static Duration degraded(Choice choice) {
+        return Duration.ofSeconds(8 + choice.random().nextInt(13));
     }
 
     /** How long the old leader stays away after the failover. */

@@ -18,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.Shell;
+import org.keelfs.it.cluster.SlowDisks;
 
 /**
  * One run, from the start of its cluster to the clean-up. The main thread does all steps. After a
@@ -86,12 +87,14 @@ final class ChaosRun {
         Stream.of(
                         new FilesWorkload(directory),
                         new FioWorkload(),
+                        new AgedImageWorkload(),
                         new GitWorkload(),
                         new SqliteWorkload(),
                         new LogWorkload(),
                         new PackWorkload(Duration.ofSeconds(8)),
                         new SnapshotWorkload(directory))
                 .forEach(workload -> jobs.add(new ChaosJob(workload, ChaosVolume.main(cluster))));
+        new SlowDisks(cluster).install();
         if (features == null) {
             cluster.up();
         } else {
@@ -236,6 +239,7 @@ final class ChaosRun {
         try (cluster;
                 features) {
             workers.abort();
+            new SlowDisks(cluster).heal();
             // A paused server would hold up the mounts, which stop first.
             if (Files.isDirectory(cluster.directory().resolve("conf"))) {
                 cluster.parts().stream()

@@ -92,6 +92,22 @@ public final class HostNamespaces implements AutoCloseable {
         run("ip -n %s%d link set dev port%d %s".formatted(PREFIX, number, host, state)).orThrow();
     }
 
+    /** The switch drops a third of the packets from and to a host, or ends that. */
+    void setLossy(int host, boolean lossy) {
+        String rules =
+                !lossy
+                        ? "delete table bridge loss$host"
+                        : """
+        add table bridge loss$host
+        add chain bridge loss$host lose { type filter hook forward priority 0; }
+        add rule bridge loss$host lose iifname port$host numgen random mod 3 0 drop
+        add rule bridge loss$host lose oifname port$host numgen random mod 3 0 drop
+        """;
+        run("nsenter --net=/var/run/netns/%s%d nft '%s'"
+                        .formatted(PREFIX, number, rules.replace("$host", "" + host)))
+                .orThrow();
+    }
+
     private static Shell.Result run(String script) {
         return Shell.bash(ROOT, Map.of(), script, TIMEOUT);
     }

@@ -91,6 +91,10 @@ public final class MetadataServers {
         Objects.requireNonNull(hosts, "the servers share one network").setCutOff(name, cutOff);
     }
 
+    void setLossy(String name, boolean lossy) {
+        Objects.requireNonNull(hosts, "the servers share one network").setLossy(name, lossy);
+    }
+
     /** Waits until a server takes calls, and returns its name. */
     public String leader() {
         return awaitLeader("a leader", _ -> true).name();

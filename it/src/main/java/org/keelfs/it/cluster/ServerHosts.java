@@ -113,6 +113,10 @@ final class ServerHosts {
         Objects.requireNonNull(network).setCutOff(host(name), cutOff);
     }
 
+    void setLossy(String name, boolean lossy) {
+        Objects.requireNonNull(network).setLossy(host(name), lossy);
+    }
+
     private int host(String name) {
         return names.indexOf(name) + 1;
     }

@@ -112,6 +112,15 @@ final class ChaosTest {
         assertNothingIsLeft();
     }
 
+    @Test
+    void nothingIsLostWhileServersAreDegraded() throws IOException {
+        String said =
+                chaos("--minutes 0 --metadata 3 --faults slow,stall,lossy".split(" ")).orThrow();
+        assertTrue(said.contains("Nothing is lost after 3 faults"), said);
+        assertTrue(said.matches("(?s).*aged has checked itself [1-9].*"), said);
+        assertNothingIsLeft();
+    }
+
     /** The full node is alone in its rack, so chunks have to move there when it has room again. */
     @Test
     @Timeout(value = 960, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)

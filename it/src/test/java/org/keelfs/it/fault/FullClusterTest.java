@@ -173,4 +173,18 @@ final class FullClusterTest {
         shell("fallocate --punch-hole -o 0 -l 4096 $A/clone").orThrow();
         shell("cmp image $B/image; cmp -i 4096 image $B/clone").orThrow();
     }
+
+    @Test
+    @Tag(Tags.FAULTS)
+    void aWriteIntoAFrozenChunkFailsAndReadersGoOn() {
+        shell("seq 3000000 > base; cp base $A/base; cp $A/base $A/written; sync $A/base $A/written")
+                .orThrow();
+        cluster.stop("node1");
+        // Not even the reserve has room for a copy.
+        cluster.environment().put("KEELFS_RESERVE", "16000G");
+        cluster.up();
+
+        assertNoSpace("dd if=/dev/zero of=$A/written bs=4k count=1 conv=notrunc,fsync");
+        shell("cmp -i 4096 base $A/written; cmp base $B/written; cmp base $B/base").orThrow();
+    }
 }

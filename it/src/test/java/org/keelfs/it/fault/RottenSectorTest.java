@@ -13,6 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.keelfs.it.cluster.Cluster;
 import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Shell;
@@ -36,6 +38,28 @@ final class RottenSectorTest {
                 .setting("heartbeat", "300ms")
                 .setting("operation-timeout", "4s")
                 .start(directory.resolve("run"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1, 8, left lost-bytes main:/big", "3, 0, repaired under-replicated main:/big"})
+    void aDeepCheckFindsWhatNobodyHasRead(int replicas, int exitCode, String finding) {
+        try (Cluster cluster =
+                Cluster.builder()
+                        .nodes(replicas)
+                        .replicas(replicas)
+                        .setting("scrub", "0d")
+                        .start(directory.resolve("run"))) {
+            cluster.shell("head -c 2000000 /dev/urandom > big; sync big", SHELL).orThrow();
+            assertEquals("clean\n", cluster.admin("fsck", "--deep").orThrow());
+            StoreDamage.flipBeforeEnd(cluster.data("node1"), 100_000);
+
+            Shell.Result deep = cluster.admin("fsck", "--deep");
+            assertTrue(
+                    deep.exitCode() == exitCode && deep.output().contains(finding), deep::toString);
+            cluster.stop("node1");
+            String said = cluster.admin("fsck", "--deep").output();
+            assertTrue(said.contains("1 chunk could not be checked"), said);
+        }
     }
 
     @Test
