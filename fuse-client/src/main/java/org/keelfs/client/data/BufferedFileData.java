@@ -20,6 +20,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
@@ -415,6 +416,33 @@ public final class BufferedFileData implements FileData, AutoCloseable {
         FilePages file = files.get(inode);
         FsException failure = file == null ? null : file.schedule.failure;
         return failure == null ? null : failure.errno();
+    }
+
+    @Override
+    public boolean isOpenForWrites(InodeId inode, long offset, int length) {
+        for (long index = offset / config.chunkBytes();
+                index <= (offset + length - 1) / config.chunkBytes();
+                index++) {
+            ChunkIo.WantAnswer known = io.known(inode, index, ChunkIo.Use.CHANGE);
+            if (known == null || known.chunk() == null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    @Override
+    public void openForWrites(InodeId inode, long offset, int length) {
+        var wants =
+                LongStream.rangeClosed(
+                                offset / config.chunkBytes(),
+                                (offset + length - 1) / config.chunkBytes())
+                        .mapToObj(
+                                index ->
+                                        ChunkIo.Want.create(
+                                                inode, index, parts.keys().newWrapped()))
+                        .toList();
+        var _ = parts.waits().await(io.open(wants), parts.deadlines().next(), "layout");
     }
 
     /** Why the last write-back failed, or null. Without an inode: of any file. */

@@ -164,6 +164,14 @@ public interface FileData {
      */
     @Nullable Errno failure(InodeId inode);
 
+    /** Whether write-back of this range needs no further layout. Never waits. */
+    boolean isOpenForWrites(InodeId inode, long offset, int length);
+
+    /**
+     * Creates or copies the chunks of this range now, as its write-back would. ENOSPC without room.
+     */
+    void openForWrites(InodeId inode, long offset, int length);
+
     /**
      * Everything is flushed and the lease is being returned. The sectors in memory may be valid
      * again under a later lease; see {@link #resume}.

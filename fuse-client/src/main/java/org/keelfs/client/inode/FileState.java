@@ -31,7 +31,10 @@ public final class FileState implements AutoCloseable {
      */
     public final StampedLock resizing = new StampedLock();
 
-    /** Whether the last write(2) has got ENOSPC. Its program knows that the file is incomplete. */
+    /**
+     * Whether the last write(2), or a writer's fsync(2) after it, has got ENOSPC. Its program knows
+     * that the file is incomplete.
+     */
     public volatile boolean writeRefused;
 
     private final FileStates states;

@@ -284,6 +284,9 @@ final class FileOperations {
             requireNoGap(state, handle, at);
             try {
                 requireSpace(call, state, at + source.remaining());
+                if (!write.fromPageCache()) {
+                    requireChunks(call, state, at, source.remaining());
+                }
                 writeLocked(call, state, at, source, write.killSuidGid());
                 state.writeRefused = false;
             } catch (FsException e) {
@@ -313,6 +316,19 @@ final class FileOperations {
             data.flush(state.inode);
         } else if (freeSpace.isGone(call)) {
             throw new FsException(Errno.ENOSPC, "the storage nodes are full");
+        }
+    }
+
+    /**
+     * A hole or a frozen chunk needs space too. Bytes without it would keep other hosts from the
+     * file.
+     */
+    private void requireChunks(Call call, FileState state, long at, int length) {
+        if (length > 0
+                && at <= state.owned().size() - length
+                && !data.isOpenForWrites(state.inode, at, length)
+                && freeSpace.isGone(call)) {
+            data.openForWrites(state.inode, at, length);
         }
     }
 
@@ -371,6 +387,9 @@ final class FileOperations {
         try (FileState state = states.locked(call, inode)) {
             FileHandle open = handles.file(handle);
             if (failure != null) {
+                if (failure.errno() == Errno.ENOSPC && open != null && open.isWritable()) {
+                    state.writeRefused = true;
+                }
                 if (open != null) {
                     open.errorsSeen = state.errors.tell();
                 }

@@ -220,7 +220,7 @@ final class Recalls implements RecallTarget {
     }
 
     /**
-     * Drops refused bytes if the last write(2) has failed too. So another mount can remove a file
+     * Drops refused bytes if their writer has got ENOSPC too. So another mount can remove a file
      * that fills the nodes. Other bytes wait for space.
      */
     private boolean tryDrop(InodeId inode, FsException refusal) {

@@ -184,7 +184,18 @@ final class FullClusterTest {
         cluster.environment().put("KEELFS_RESERVE", "16000G");
         cluster.up();
 
-        assertNoSpace("dd if=/dev/zero of=$A/written bs=4k count=1 conv=notrunc,fsync");
-        shell("cmp -i 4096 base $A/written; cmp base $B/written; cmp base $B/base").orThrow();
+        assertNoSpace("dd if=/dev/zero of=$A/written bs=4k count=1 conv=notrunc");
+        shell("cmp base $A/written; cmp base $B/written; cmp base $B/base").orThrow();
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
+    void readersGoOnWhenAnFsyncHasFailed() {
+        shell("seq 5000 | tee plain > $A/plain; sync $A/plain").orThrow();
+        cluster.stop("node1");
+        startFull();
+
+        assertNoSpace("dd if=/dev/zero of=$A/plain bs=4k count=1 conv=notrunc,fsync");
+        shell("cmp plain $B/plain").orThrow();
     }
 }
