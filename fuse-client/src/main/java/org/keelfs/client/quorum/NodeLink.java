@@ -71,7 +71,10 @@ final class NodeLink {
     private static final long OVERLOADED_NS = 10_000_000_000L;
 
     /** A frame that takes longer may have met a narrow line. */
-    private static final long SLOW_FRAME_NS = 1_000_000_000;
+    private static final long SLOW_FRAME_NS = 250_000_000;
+
+    /** A line counts as narrow for this long after a frame has arrived slowly. */
+    private static final long NARROW_VALID_NS = 60_000_000_000L;
 
     /** After a failure or a late answer the node is asked last for this long. */
     private static final long SUSPECT_NS = 3_000_000_000L;
@@ -128,8 +131,8 @@ final class NodeLink {
     /** Until when the node counts as overloaded: it is much slower than a majority, or full. */
     private volatile long overloadedUntilNs = System.nanoTime();
 
-    /** Whether the last long frame took longer than {@link #SLOW_FRAME_NS}. */
-    private volatile boolean slow;
+    /** Whether the last long frame was quick. */
+    private volatile boolean proven;
 
     private record Queued(
             Function<NodeId, SignedCapability> capabilities,
@@ -234,9 +237,15 @@ final class NodeLink {
         return client.progress().isUnderWay() || pushes.progress().isUnderWay();
     }
 
-    /** Whether nothing shows that the line to this node is narrow or cut. */
-    boolean isQuick() {
-        return !slow && !isSilent() && !isTransferring();
+    /**
+     * Whether the line to this node is neither narrow nor cut.
+     *
+     * @param ifUntried the answer for a line that has lately shown neither
+     */
+    boolean isQuick(boolean ifUntried) {
+        return (proven || (ifUntried && client.progress().idleNs() > NARROW_VALID_NS))
+                && !isSilent()
+                && !isTransferring();
     }
 
     /** Whether the node has lately been too slow or too full for the writes of this mount. */
@@ -457,7 +466,7 @@ final class NodeLink {
                 }
                 largeFrames--;
                 if (frame.bytes() >= FULL_BYTES) {
-                    slow = nowNs - frame.sentNs > SLOW_FRAME_NS;
+                    proven = reply != null && nowNs - frame.sentNs < SLOW_FRAME_NS;
                 }
             } else {
                 smallFrames--;

@@ -34,6 +34,9 @@ import org.slf4j.LoggerFactory;
 final class RoundDriver<O> implements AnswerSink {
     private static final Logger LOG = LoggerFactory.getLogger(RoundDriver.class);
 
+    /** After this time a round tries links of which nothing is known. They may be as narrow. */
+    private static final long UNTRIED_NS = 6_000_000_000L;
+
     private final OpenChunk chunk;
     private final Round<O> round;
     private final CompletableFuture<O> done = new CompletableFuture<>();
@@ -209,9 +212,11 @@ final class RoundDriver<O> implements AnswerSink {
     /** One bad link holds up no round that a majority with quick links can finish. */
     private boolean awaitsTransfer(NodeId node) {
         NodeConnections nodes = chunk.nodes();
+        boolean overdue = System.nanoTime() - sinceNs > UNTRIED_NS;
         return nodes.isTransferring(node)
                 && (round instanceof CatchUp
-                        || !chunk.hasMajorityWithout(node, other -> nodes.link(other).isQuick()));
+                        || !chunk.hasMajorityWithout(
+                                node, other -> nodes.link(other).isQuick(overdue)));
     }
 
     private void transmit(Effects effects) {
