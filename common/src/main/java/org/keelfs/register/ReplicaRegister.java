@@ -209,7 +209,8 @@ public class ReplicaRegister<R> {
      * Values that this member has read from the others, in an epoch that is recorded OPEN (R7).
      * Each one replaces older sectors, as a late WRITE would. The replica promises the epoch, and
      * keeps its seal. A later promise ends the catch-up, because a sealer relies on the digest in
-     * it.
+     * it. A damaged replica or a tombstone begins empty, and only in a later epoch than its
+     * promise: a majority was sealed without it (R12).
      *
      * @return false if the replica takes nothing in this epoch
      */
@@ -217,9 +218,11 @@ public class ReplicaRegister<R> {
             ChunkId chunk, long epoch, List<ValueRun> values, ReplicaEffects<R> out) {
         var known = table.state(chunk);
         var state = known == null ? ReplicaState.UNKNOWN : known;
-        if (state.status() != Status.LIVE
-                || state.promised() > epoch
-                || (known == null && epoch <= table.floor())) {
+        boolean promisedLater =
+                state.status() == Status.LIVE
+                        ? state.promised() > epoch
+                        : state.promised() >= epoch;
+        if (promisedLater || (known == null && epoch <= table.floor())) {
             return false;
         }
         var wins = new ArrayList<ValueRun>();

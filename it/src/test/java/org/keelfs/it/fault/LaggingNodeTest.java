@@ -103,6 +103,18 @@ final class LaggingNodeTest {
         cluster.admin("node", "maintenance", "--stop", "node1").orThrow();
     }
 
+    @Test
+    void aSlowNodeWithADamagedLogStallsNoProgram() {
+        shell("dd if=/dev/urandom of=db bs=1M count=64 conv=notrunc,fsync");
+        cluster.stop("node3");
+        shell("ls '%s'/*.segment | head -n -1 | xargs rm".formatted(cluster.data("node3")));
+        cluster.up();
+        assertTrue(cluster.log("node3").contains("acknowledged data is lost"));
+        new SlowDisks(cluster).delay("node3", 1_200, 0);
+        programs.run(
+                "a slow and damaged node", Duration.ofSeconds(50), TimedPrograms.CALL_MAX, false);
+    }
+
     private long mibPerSecond() {
         long beganNs = System.nanoTime();
         shell("dd if=/dev/zero of=large bs=1M count=768 conv=fsync; rm large");

@@ -1,7 +1,8 @@
 package org.keelfs.metadata.fsck;
 
-import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.Consumer;
@@ -23,12 +24,13 @@ final class SectorCheck {
     private final TableCheck.Steps steps;
     private final NodeNames names;
     private final FragmentQuery query;
+    private final Set<NodeId> silent = new TreeSet<>();
 
     SectorCheck(Fsck.Parts parts, TableCheck.Steps steps, NodeNames names) {
         this.parts = parts;
         this.steps = steps;
         this.names = names;
-        this.query = new FragmentQuery(parts, steps, new HashSet<>());
+        this.query = new FragmentQuery(parts, steps, silent);
     }
 
     /**
@@ -59,6 +61,15 @@ final class SectorCheck {
                 }
             }
             steps.onRows(rows.size());
+        }
+        if (!silent.isEmpty()) {
+            left.accept(
+                    new Finding(
+                            Finding.Kind.UNDER_REPLICATED,
+                            null,
+                            null,
+                            "the replicas of " + names.of(silent) + " could not be read",
+                            null));
         }
     }
 

@@ -175,7 +175,9 @@ final class MoveDriver {
     }
 
     private Executor after(long ms) {
-        return CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS, executor);
+        return task ->
+                CompletableFuture.delayedExecutor(ms, TimeUnit.MILLISECONDS)
+                        .execute(() -> executor.execute(task));
     }
 
     /** As {@link #change}, but members catch up first. No seal waits for a member that cannot. */
@@ -295,7 +297,7 @@ final class MoveDriver {
         }
 
         CompletableFuture<Long> seal() {
-            boolean prepared = !reseal.rescues() && !results.contains(CatchUpResult.NEEDS_INSTALL);
+            boolean prepared = !reseal.rescues();
             boolean needed =
                     !prepared
                             || !reseal.to().equals(before.replicas())
@@ -311,19 +313,17 @@ final class MoveDriver {
         }
 
         private boolean mayStayOpen() {
-            if (!lagging.onlyMissedWrites()) {
+            if (!lagging.onlyMissedWrites() || results.contains(CatchUpResult.NOT_TRIED)) {
                 return false;
             }
             if (results.contains(CatchUpResult.NEEDS_SEAL)) {
-                // Programs would wait for a slow disk. The holder of WRITE installs the rest
-                // itself.
+                // Programs would wait for a slow disk. A mount that needs it seals it.
                 ChunkRow row = row();
                 boolean busy =
                         row.lastWriter() != 0
                                 || row.epoch() != Math.max(before.epoch(), row.membersSince());
-                return lagging.first()
+                return (lagging.first() || bytes > 0)
                         && busy
-                        && !row.isShared()
                         && lagging.members().stream().anyMatch(nodes::isSlow);
             }
             return lagging.first() || bytes > 0 || !failed.isEmpty();

@@ -51,13 +51,16 @@ final class MissedChunks {
         return chunks.values().stream().filter(due -> due.reason == MissReason.UNREPAIRED).count();
     }
 
-    /** Whether something has failed, or a comparison is overdue. */
-    boolean hasProblem(long nowNs) {
-        return chunks.values().stream()
-                .anyMatch(
-                        due ->
-                                due.reason != MissReason.EPOCH_CHANGED
-                                        || nowNs - due.atNs > NodeTable.RETRY_NS);
+    boolean hasAny(Predicate<ChunkId> counts) {
+        return chunks.keySet().stream().anyMatch(counts);
+    }
+
+    boolean hasFailure() {
+        return chunks.values().stream().anyMatch(due -> due.reason != MissReason.EPOCH_CHANGED);
+    }
+
+    boolean isOverdue(long nowNs) {
+        return due(nowNs - NodeTable.RETRY_NS).findAny().isPresent();
     }
 
     Stream<ChunkId> due(long nowNs) {

@@ -105,9 +105,18 @@ public final class NodeTable {
             return next.wasAway || !missed.isEmpty();
         }
 
-        /** The same without the routine comparisons that follow a change of an epoch. */
-        public boolean isCatchingUp(long nowNs) {
-            return next.wasAway || missed.hasProblem(nowNs);
+        /** The same for some of its chunks. */
+        public boolean mayBeBehind(Predicate<ChunkId> counts) {
+            return next.wasAway || missed.hasAny(counts);
+        }
+
+        private boolean hasFailed() {
+            return next.wasAway || missed.hasFailure();
+        }
+
+        /** For how long its disk hangs; 0 also when the process has ended. */
+        public long diskStalledMs() {
+            return contact.isClosed() ? 0 : report.diskStalledMs();
         }
 
         /** Replicas that did not answer their last comparison, or stayed behind. */
@@ -542,10 +551,24 @@ public final class NodeTable {
         return report.totalBytes() > 0 && report.freeBytes() < FULL_BYTES;
     }
 
+    /**
+     * {@link Node#mayBeBehind} without the routine comparisons that follow a change of an epoch.
+     * They count when they are overdue, unless they wait behind the repair of another node.
+     */
+    public boolean isCatchingUp(Node node, long nowNs) {
+        return node.hasFailed()
+                || (node.missed.isOverdue(nowNs)
+                        && nodes.values().stream()
+                                .noneMatch(
+                                        other ->
+                                                answers(other.row.id(), nowNs)
+                                                        && other.hasFailed()));
+    }
+
     /** Whether programs would notice a seal that waits for the disk of this node. */
     public boolean isSlow(NodeId id) {
         return nodes.get(id) instanceof Node node
-                && node.recentSyncs().quantileNs(0.99) > SLOW_SYNC_NS;
+                && node.recentSyncs().quantileNs(0.5) > SLOW_SYNC_NS;
     }
 
     /**

@@ -213,11 +213,11 @@ public final class ClusterStatus {
                 .setDiskErrors(report.diskErrors())
                 .setLastErrorMs(report.lastErrorMs())
                 .setDiskFailing(report.diskFailing())
-                .setDiskStalledMs(report.diskStalledMs())
+                .setDiskStalledMs(node.diskStalledMs())
                 // A node that has just ended misses writes from now on.
                 .setCatchingUp(
                         nodes.answers(row.id(), nowNs)
-                                ? node.isCatchingUp(nowNs)
+                                ? nodes.isCatchingUp(node, nowNs)
                                 : nodes.isHeard(row.id(), nowNs))
                 .setUnrepairedChunks(node.unrepairedChunks())
                 .setUnreachable(alive && node.isUnreachable())

@@ -26,7 +26,9 @@ import org.keelfs.metadata.nodes.NodeProbes;
 import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.nodes.ReplicaCensus;
 import org.keelfs.metadata.placement.Candidate;
+import org.keelfs.model.ChunkId;
 import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkRow;
 import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcMethod;
@@ -179,7 +181,10 @@ public final class NodeOrders {
                             Errno.EBUSY,
                             before.name() + " is being drained; --force ends the drain");
                 }
-                requireCurrent(before, requireMajorities(before, answering));
+                Set<NodeId> staying = requireMajorities(before, answering);
+                if (answering.contains(before.id())) {
+                    requireCurrent(before, staying);
+                }
             }
             return before.maintainedUntil(nowMs() + request.getMaintenanceMs());
         }
@@ -246,9 +251,15 @@ public final class NodeOrders {
      * Programs would wait while a seal brings the missed writes. EAGAIN: the command asks again.
      */
     private void requireCurrent(NodeRow leaving, Set<NodeId> staying) {
+        Predicate<ChunkId> shared =
+                id ->
+                        log.read(
+                                tables ->
+                                        tables.chunk(id) instanceof ChunkRow row
+                                                && row.replicas().contains(leaving.id()));
         Set<NodeId> behind =
                 nodes.all().stream()
-                        .filter(NodeTable.Node::mayBeBehind)
+                        .filter(node -> node.mayBeBehind(shared))
                         .map(node -> node.row().id())
                         .filter(staying::contains)
                         .collect(Collectors.toCollection(TreeSet::new));
@@ -261,7 +272,7 @@ public final class NodeOrders {
                             : behind.stream().anyMatch(nodes::isFull) ? ", but a disk is full" : "";
             throw new FsException(
                     obstacle.isEmpty() ? Errno.EAGAIN : Errno.EBUSY,
-                    "%s must catch up before %s leaves%s; use --force to override"
+                    "%s must catch up before %s leaves%s; see keelfs status, or use --force to override"
                             .formatted(
                                     NodeNames.in(nodes).of(behind.stream().limit(8).toList()),
                                     leaving.name(),

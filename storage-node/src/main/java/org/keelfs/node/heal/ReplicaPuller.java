@@ -391,9 +391,7 @@ public final class ReplicaPuller implements AutoCloseable {
                     state = index.state(chunk);
                     own = index.stamps(chunk, whole(order));
                 }
-                if (state != null && state.status() != ReplicaState.Status.LIVE) {
-                    return CatchUpResult.NEEDS_INSTALL;
-                }
+
                 List<StampRun> missing = pull.plan(own);
                 boolean little =
                         parts(missing).stream().mapToInt(SectorRun::count).sum() <= REST_SECTORS;
