@@ -203,7 +203,7 @@ public final class MetadataCache {
 
     /** Makes room, first in directories that were not used for long. */
     private void shrink(InodeId inUse) {
-        long wanted = ENTRIES_MAX / 4 * 3;
+        long wanted = ENTRIES_MAX / 4 * 3L;
         directories.policy().eviction().stream()
                 .flatMap(eviction -> eviction.coldest(COLDEST).entrySet().stream())
                 .filter(entry -> !entry.getKey().equals(inUse))
