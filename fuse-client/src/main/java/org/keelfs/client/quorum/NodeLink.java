@@ -465,6 +465,11 @@ final class NodeLink {
                     frame.window.onAnswer(frame.inFlight, frame.sentNs, nowNs);
                 }
                 largeFrames--;
+                if (reply != null
+                        && frame.isSatisfied()
+                        && nowNs - frame.sentNs > attemptMs * 1_000_000) {
+                    onOverloaded();
+                }
                 if (frame.bytes() >= FULL_BYTES) {
                     proven = reply != null && nowNs - frame.sentNs < SLOW_FRAME_NS;
                 }
