@@ -87,6 +87,22 @@ final class KeelfsTest {
         assertTrue(onlyErrorLine().contains(data + " has files of others"), () -> onlyErrorLine());
     }
 
+    @Test
+    void upRefusesACopyOfAnotherClustersDirectory() throws Exception {
+        Path original = temp.resolve("original");
+        Files.writeString(
+                Files.createDirectories(original.resolve("conf")).resolve("cluster.yaml"),
+                "nodes: 3");
+        Path copied = Files.createDirectories(temp.resolve("copy/conf"));
+        Files.writeString(
+                copied.resolve("metadata1.yaml"),
+                "data-dir: " + original.resolve("data/metadata1"));
+        assertEquals(ExitCode.IN_USE, Keelfs.run("up", "--dir", copied.getParent().toString()));
+        assertTrue(
+                onlyErrorLine().contains("a store of the cluster in " + original),
+                () -> onlyErrorLine());
+    }
+
     @Nested
     final class BadCommandLines {
         @ParameterizedTest
@@ -265,7 +281,7 @@ final class KeelfsTest {
     @Test
     void settingsOfAMountAreDocumented() {
         assertEquals(ExitCode.OK, Keelfs.run("config", "describe", "mount"));
-        assertTrue(out.toString(StandardCharsets.UTF_8).contains("# write-buffer: 64M\n"));
+        assertTrue(out.toString(StandardCharsets.UTF_8).contains("# write-buffer: auto\n"));
     }
 
     @Test

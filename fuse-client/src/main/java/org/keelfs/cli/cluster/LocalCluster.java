@@ -121,6 +121,23 @@ final class LocalCluster {
         }
     }
 
+    /** Refuses a copy of another cluster's directory: its settings name the original's stores. */
+    void requireOwnStores() throws IOException {
+        for (String name : files.names("metadata")) {
+            Path config = paths.config(name);
+            Path store = Path.of(ConfigFiles.setting(config, "data-dir"));
+            Path original = store.resolve("../..").normalize();
+            if (store.isAbsolute()
+                    && Files.exists(InstallPaths.of(original).config("cluster"))
+                    && !Files.isSameFile(original, directory)) {
+                throw new CliException(
+                        ExitCode.IN_USE,
+                        "%s names a store of the cluster in %s: correct the paths in %s, or give another --dir"
+                                .formatted(config, original, paths.conf()));
+            }
+        }
+    }
+
     void makeDirectories() throws IOException {
         for (String name : DIRECTORIES) {
             Files.createDirectories(directory.resolve(name));

@@ -117,6 +117,7 @@ public final class UpCommand implements Callable<Integer> {
         List<String> servers =
                 new LocalServers(cluster).grownTo(Objects.requireNonNullElse(wanted.metadata, 0));
         cluster.requireNoFilesOfOthers();
+        cluster.requireOwnStores();
         cluster.makeDirectories();
         cluster.remember(size);
         Path password = cluster.password(System.getenv("KEELFS_PASSWORD_FILE"));
