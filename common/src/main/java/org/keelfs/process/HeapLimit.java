@@ -61,7 +61,7 @@ public final class HeapLimit {
         if (heap + bufferBytes > memory) {
             throw new FsException(
                     Errno.EINVAL,
-                    "heap (%dM) and buffers (%dM) do not fit into the memory of this host or cgroup (%dM)"
+                    "heap (%dM) and buffers (%dM) do not fit into the memory of this host or cgroup (%dM): lower heap, or the settings of the buffers"
                             .formatted(heap >> 20, bufferBytes >> 20, memory >> 20));
         }
         flags.add("-D" + APPLIED);

@@ -239,7 +239,8 @@ public class NodeCommand {
 
         @Option(
                 names = "--force",
-                description = "Also if chunks cannot be used meanwhile, or a drain ends.")
+                description =
+                        "Do not wait. Also if chunks cannot be used meanwhile, or a drain ends.")
         boolean force;
 
         @Override
@@ -273,7 +274,9 @@ public class NodeCommand {
     static final class Remove implements Callable<Integer> {
         @Mixin Target target = new Target();
 
-        @Option(names = "--force", description = "Remove it even if chunks are lost by it.")
+        @Option(
+                names = "--force",
+                description = "Do not wait. Remove it even if chunks are lost by it.")
         boolean force;
 
         @Override
