@@ -122,7 +122,13 @@ public final class NodeConnections implements AutoCloseable {
      * Writers may all wait for the buffers that a hung node holds. Call it several times a second.
      */
     void shedBacklogs() {
-        links.values().forEach(dialed -> dialed.link.shedBacklog());
+        double slowBelow =
+                ServiceRate.slowBelow(
+                        links.values().stream().mapToDouble(dialed -> dialed.link.serviceRate()));
+        for (var dialed : links.values()) {
+            dialed.link.checkOverload(slowBelow);
+            dialed.link.shedBacklog();
+        }
     }
 
     /** Bytes that reads have taken from nodes at this distance. */

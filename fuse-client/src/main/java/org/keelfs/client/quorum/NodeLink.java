@@ -62,9 +62,7 @@ final class NodeLink {
     /** Operations without bytes that may wait for a node although their rounds have ended. */
     private static final int SMALL_BACKLOG_MAX = 4_096;
 
-    /**
-     * A node is overloaded if a write that a majority has stored has waited this long for its turn.
-     */
+    /** A slow node is overloaded if a write that a majority has stored has waited this long. */
     static final long QUEUED_NS_MAX = 500_000_000;
 
     /** It then counts as overloaded for this long. Each new trial may delay writers once. */
@@ -107,6 +105,9 @@ final class NodeLink {
 
     @GuardedBy("this")
     private final FrameWindow writes = new FrameWindow();
+
+    @GuardedBy("this")
+    private final ServiceRate rate = new ServiceRate(System.nanoTime());
 
     @GuardedBy("this")
     private int largeFrames;
@@ -257,6 +258,22 @@ final class NodeLink {
         overloadedUntilNs = System.nanoTime() + OVERLOADED_NS;
     }
 
+    /** See {@link ServiceRate#recent}. */
+    synchronized double serviceRate() {
+        rate.advance(System.nanoTime(), largeFrames > 0);
+        return rate.recent();
+    }
+
+    /** Looks whether writes wait for a node that is below {@link ServiceRate#slowBelow}. */
+    synchronized void checkOverload(double slowBelow) {
+        if (large.peekFirst() instanceof Queued oldest
+                && oldest.sink.isSatisfied()
+                && System.nanoTime() - oldest.sinceNs > QUEUED_NS_MAX
+                && serviceRate() < slowBelow) {
+            onOverloaded();
+        }
+    }
+
     /** The node has failed, was late, or is silent at the metadata server. */
     void onTrouble() {
         troubleNs = System.nanoTime() | 1;
@@ -320,11 +337,6 @@ final class NodeLink {
     void shedBacklog() {
         var waiting = new ArrayList<Queued>();
         synchronized (this) {
-            if (large.peekFirst() instanceof Queued oldest
-                    && oldest.sink.isSatisfied()
-                    && System.nanoTime() - oldest.sinceNs > QUEUED_NS_MAX) {
-                onOverloaded();
-            }
             if (silent) {
                 waiting.addAll(large);
                 large.clear();
@@ -379,6 +391,7 @@ final class NodeLink {
         int _ = take(small, MessageLimits.SMALL_OPERATIONS_BYTES_MAX, operations);
         if (isLarge) {
             largeBytes -= take(large, MessageLimits.LARGE_OPERATIONS_BYTES_MAX, operations);
+            rate.advance(System.nanoTime(), largeFrames > 0);
             largeFrames++;
         } else {
             smallFrames++;
@@ -464,6 +477,8 @@ final class NodeLink {
                 } else {
                     frame.window.onAnswer(frame.inFlight, frame.sentNs, nowNs);
                 }
+                rate.advance(System.nanoTime(), true);
+                rate.onAnswer(reply == null ? 0 : frame.bytes(), frame.bytes() >= FULL_BYTES);
                 largeFrames--;
                 if (reply != null
                         && frame.isSatisfied()
