@@ -64,6 +64,10 @@ public enum Quantity {
                 }
             }
         }
+        if (text.matches("[0-9]+[.,][0-9]+[a-zA-Z]+")) {
+            throw new IllegalArgumentException(
+                    "'%s' is not a whole number: use a smaller unit".formatted(text));
+        }
         throw new IllegalArgumentException(
                 "'%s' is not a %s with a unit, such as %s".formatted(text, noun, examples));
     }

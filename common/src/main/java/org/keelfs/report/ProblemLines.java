@@ -25,6 +25,13 @@ final class ProblemLines {
     static List<String> of(ClusterHealth health) {
         var all = new ProblemLines(health.concerns());
         all.joinSpace(health);
+        if (all.find("replicas").stream()
+                .anyMatch(line -> line.text().endsWith("healing is paused"))) {
+            all.join(
+                    all.find("replicas", "paused"),
+                    all.find("replicas").getFirst().text() + ": keelfs heal resume",
+                    List.of());
+        }
         all.joinFirst(all.find("metadata:"), all.find("space:snapshots"));
         all.joinFirst(all.find("silent:"), all.find("unwritable", "replicas", "fragments"));
         all.joinFirst(all.find("port:"), all.find("replicas", "fragments"));

@@ -96,7 +96,7 @@ class ConfigFileTest {
                     """
         heal-after: 7200 | 'heal-after': '7200' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
         heal-after: 2M | 'heal-after': '2M' is not a time with a unit, such as 500ms, 90s, 30m, 2h or 1d
-        cache: 1.5G | 'cache': '1.5G' is not a size with a unit, such as 512B, 64K, 200M, 1G or 2T
+        cache: 1.5G | 'cache': '1.5G' is not a whole number: use a smaller unit
         heal-after: 2d | 'heal-after' must be 1ms to 1d, not 2d
         buffer: 16777216T | 'buffer': '16777216T' is too large
         buffer: 99999999999999999999B | 'buffer': '99999999999999999999B' is too large

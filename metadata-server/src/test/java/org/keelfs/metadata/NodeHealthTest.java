@@ -283,8 +283,8 @@ final class NodeHealthTest {
         assertEquals(0, newChunk().getErrno());
         add(8);
         ports.get(1).closePort();
-        assertRefused(remove("node1"), "1 of its 1 chunk could not be used");
-        assertRefused(order("node1", NodeDuty.MAINTAINED), "1 of its 1 chunk could not be used");
+        assertRefused(remove("node1"), ", 1 chunk could not be used");
+        assertRefused(order("node1", NodeDuty.MAINTAINED), ", 1 chunk could not be used");
         assertEquals(0, order("node2", NodeDuty.MAINTAINED).getErrno());
     }
 
@@ -373,6 +373,6 @@ final class NodeHealthTest {
 
         assertRefused(
                 TestServer.decode(removal.join(), NodeReply.parser()),
-                "1 of its 1 chunk could not be used");
+                ", 1 chunk could not be used");
     }
 }

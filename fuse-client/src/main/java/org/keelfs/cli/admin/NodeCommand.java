@@ -49,6 +49,20 @@ public class NodeCommand {
                 description = "ID of the node in `status`, instead of the name.")
         int id;
 
+        @Option(names = "--json", description = "Print the result as one JSON object.")
+        boolean json;
+
+        /** Prints the result of an order. The text follows the name of the node. */
+        private int say(NodeReply reply, String text) {
+            if (json) {
+                JsonOutput.print(
+                        new OrderResult(reply.getNode(), reply.getName(), reply.getChunks()));
+            } else {
+                System.out.println(name(reply) + " " + text);
+            }
+            return ExitCode.OK;
+        }
+
         private void check() {
             if (id < 0 || node.isEmpty() == (id == 0)) {
                 throw new CliException(ExitCode.USAGE, "give either the name of a node or --id N");
@@ -69,10 +83,10 @@ public class NodeCommand {
         }
     }
 
-    private static int say(String line) {
-        System.out.println(line);
-        return ExitCode.OK;
-    }
+    /**
+     * @param chunks that have a replica on the node
+     */
+    record OrderResult(int id, String name, long chunks) {}
 
     /** Changes a node that is not emptied by this. */
     private static NodeReply change(Target target, ChangeNodeRequest.Builder request)
@@ -140,9 +154,9 @@ public class NodeCommand {
         public Integer call() throws Exception {
             if (stop) {
                 var reply = change(target, target.change(NodeDuty.SERVES));
-                return say(target.name(reply) + " gets chunks again");
+                return target.say(reply, "gets chunks again");
             }
-            return say(target.name(empty(target, target.change(NodeDuty.DRAINED))) + " is empty");
+            return target.say(empty(target, target.change(NodeDuty.DRAINED)), "is empty");
         }
     }
 
@@ -173,7 +187,7 @@ public class NodeCommand {
                         ExitCode.USAGE, "the name of the new node is missing or empty");
             }
             var request = target.change(NodeDuty.DRAINED).setReplacement(replacement);
-            return say(target.name(empty(target, request)) + " is empty: `node remove` forgets it");
+            return target.say(empty(target, request), "is empty: `node remove` forgets it");
         }
     }
 
@@ -247,17 +261,17 @@ public class NodeCommand {
         public Integer call() throws Exception {
             if (stop) {
                 var reply = change(target, target.change(NodeDuty.SERVES));
-                return say(target.name(reply) + " serves as usual");
+                return target.say(reply, "serves as usual");
             }
             var request =
                     target.change(NodeDuty.MAINTAINED)
                             .setMaintenanceMs(time.toMillis())
                             .setForce(force);
             var reply = change(target, request);
-            return say(
-                    "%s may be away for %s; its %s there"
+            return target.say(
+                    reply,
+                    "may be away for %s; its %s there"
                             .formatted(
-                                    target.name(reply),
                                     Units.time(time),
                                     Plural.of(reply.getChunks(), "chunk stays", "chunks stay")));
         }
@@ -289,11 +303,10 @@ public class NodeCommand {
                             .setForce(force);
             try (var server = target.admin.connect()) {
                 var removed = whenCaughtUp(() -> server.removeNode(request.build()));
-                return say(
-                        "%s is removed; %s had a replica there"
-                                .formatted(
-                                        target.name(removed),
-                                        Plural.of(removed.getChunks(), "chunk")));
+                return target.say(
+                        removed,
+                        "is removed; %s had a replica there"
+                                .formatted(Plural.of(removed.getChunks(), "chunk")));
             }
         }
     }

@@ -160,7 +160,9 @@ final class PackageTest {
             keelfs heal resume
             node=$(keelfs node list | sed -n 's/.* \\([^ ]*-node1\\) .*/\\1/p')
             keelfs node maintenance "$node" --for 1h
-            keelfs node maintenance "$node" --stop
+            systemctl restart keelfs-node@1
+            keelfs node maintenance "$node" --stop --json | grep -F "$node"
+            timeout 60 sh -c 'until keelfs heal status; do sleep 1; done'
             keelfs volume create other
             keelfs volume list | grep -x other
             keelfs volume info other

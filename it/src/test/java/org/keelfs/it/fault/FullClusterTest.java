@@ -176,6 +176,22 @@ final class FullClusterTest {
 
     @Test
     @Tag(Tags.FAULTS)
+    void aFormerCloneCanBeTruncatedAndRemoved() {
+        shell(
+                        "seq 3000000 > first; cp first $A/first; cp $A/first $A/last; rm $A/first; sync $A/last")
+                .orThrow();
+        cluster.stop("node1");
+        startFull();
+        shell("truncate -s 1M $A/last; head -c 1M first | cmp - $B/last").orThrow();
+
+        cluster.stop("node1");
+        cluster.environment().put("KEELFS_RESERVE", "16000G");
+        cluster.up();
+        shell("truncate -s 0 $A/last; test ! -s $B/last; rm $A/last").orThrow();
+    }
+
+    @Test
+    @Tag(Tags.FAULTS)
     void aWriteIntoAFrozenChunkFailsAndReadersGoOn() {
         shell("seq 3000000 > base; cp base $A/base; cp $A/base $A/written; sync $A/base $A/written")
                 .orThrow();

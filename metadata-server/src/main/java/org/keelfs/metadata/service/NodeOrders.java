@@ -226,12 +226,15 @@ public final class NodeOrders {
         if (loss.withoutMajority() > 0) {
             throw new FsException(
                     Errno.EBUSY,
-                    "without %s, %,d of its %s could not be used, and %s no other replica%s"
+                    "without %s, %s could not be used%s%s"
                             .formatted(
                                     leaving.name(),
-                                    loss.withoutMajority(),
-                                    Plural.of(loss.held(), "chunk"),
-                                    Plural.of(loss.lost(), "has", "have"),
+                                    Plural.of(loss.withoutMajority(), "chunk"),
+                                    loss.lost() == 0
+                                            ? ""
+                                            : ", and "
+                                                    + Plural.of(loss.lost(), "has", "have")
+                                                    + " no other replica",
                                     why));
         }
         long unreadable = census.packs().unreadableWithout(leaving.id(), staying);
