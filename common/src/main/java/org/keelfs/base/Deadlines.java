@@ -8,10 +8,22 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The deadlines of operations, by {@link System#nanoTime}. A deadline passes only after a whole
- * timeout without progress, so an operation on a narrow line takes as long as its bytes need.
- * Thread-safe.
+ * timeout without progress, so an operation on a narrow line takes as long as its bytes need. The
+ * timeout also begins again after a pause of this process. Thread-safe.
  */
 public record Deadlines(long timeoutMs, TransferProgress progress) {
+    /**
+     * The timeout of operations without a limit: ten years, so that sums of nanoseconds do not
+     * overflow.
+     */
+    public static final long UNLIMITED_MS = 3_650L * 86_400_000;
+
+    /**
+     * The longest single attempt: one RPC, or one round. An operation repeats it while servers are
+     * silent.
+     */
+    public static final long ATTEMPT_MAX_MS = 60_000;
+
     /** A wait that returns false when its time is over, such as {@code Lock.tryLock}. */
     @FunctionalInterface
     public interface TimedWait {
@@ -26,7 +38,13 @@ public record Deadlines(long timeoutMs, TransferProgress progress) {
 
     /** Time until the deadline passes if there is no further progress; 0 or less afterwards. */
     public long leftNs(long deadlineNs) {
-        return Math.max(deadlineNs - System.nanoTime(), timeoutMs * 1_000_000 - progress.idleNs());
+        long quietNs = Math.min(progress.idleNs(), progress.sincePauseNs());
+        return Math.max(deadlineNs - System.nanoTime(), timeoutMs * 1_000_000 - quietNs);
+    }
+
+    /** The deadlines of single attempts, and of failures that no waiting cures. */
+    public Deadlines ofAttempts() {
+        return new Deadlines(Math.min(timeoutMs, ATTEMPT_MAX_MS), progress);
     }
 
     /** Whether the deadline has passed. */

@@ -20,4 +20,9 @@ public interface TransferProgress {
     default boolean isUnderWay() {
         return idleNs() < PAUSE_MAX_NS;
     }
+
+    /** Nanoseconds since this process has last stood still, or {@link Long#MAX_VALUE}. */
+    default long sincePauseNs() {
+        return Long.MAX_VALUE;
+    }
 }

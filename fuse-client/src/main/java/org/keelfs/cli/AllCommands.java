@@ -24,6 +24,7 @@ import org.keelfs.cli.mount.LsCommand;
 import org.keelfs.cli.mount.MountCommand;
 import org.keelfs.cli.mount.NfsCommand;
 import org.keelfs.cli.mount.PutCommand;
+import org.keelfs.cli.mount.SyncCommand;
 import org.keelfs.cli.mount.TopCommand;
 import org.keelfs.cli.mount.UmountCommand;
 import org.keelfs.cli.mount.WaitsCommand;
@@ -53,6 +54,7 @@ import picocli.CommandLine.Command;
             DownCommand.class,
             MountCommand.class,
             UmountCommand.class,
+            SyncCommand.class,
             ServerCommand.RunMetadataServer.class,
             ServerCommand.RunStorageNode.class,
             PkiCommand.class,

@@ -57,7 +57,7 @@ public final class MountTable {
     public static Path mountOf(Path path) throws IOException {
         List<String> mountinfo = Files.readAllLines(Path.of("/proc/self/mountinfo"));
         for (Path at = path.toAbsolutePath().normalize(); at != null; at = at.getParent()) {
-            if (typeAt(at, mountinfo).orElse("").equals("fuse.keelfs")) {
+            if (isKeelfs(typeAt(at, mountinfo).orElse(""))) {
                 return at;
             }
         }
@@ -82,7 +82,7 @@ public final class MountTable {
                 String[] kind = line.substring(line.indexOf(" - ") + 3).split(" ", 3);
                 deepest = point;
                 found =
-                        kind[0].equals("fuse.keelfs")
+                        isKeelfs(kind[0])
                                 ? new VolumeMount(
                                         point,
                                         unescape(kind[1]).replaceFirst("^keelfs:", ""),
@@ -130,13 +130,28 @@ public final class MountTable {
         return Path.of("/proc", Long.toString(process.pid()));
     }
 
+    /** The state directory of a mount's process, found by its open lock file. */
+    public static Optional<Path> stateDirOf(ProcessHandle process) {
+        return Stream.ofNullable(procOf(process).resolve("fd").toFile().listFiles())
+                .flatMap(Arrays::stream)
+                .flatMap(link -> Stream.ofNullable(target(link.toPath())))
+                .filter(file -> file.endsWith("mount.lock"))
+                .findFirst()
+                .map(Path::getParent);
+    }
+
+    /** Whether this is the type of a mount of Keelfs. The option syncfs gives it the second one. */
+    public static boolean isKeelfs(String type) {
+        return type.equals("fuse.keelfs") || type.equals("fuseblk.keelfs");
+    }
+
     private static boolean serves(Path proc, Path mountPoint) {
         List<String> arguments = arguments(proc);
         int main = arguments.indexOf(Launcher.MAIN_CLASS);
         if (main < 0 || arguments.size() <= main + 1 || !arguments.get(main + 1).equals("mount")) {
             return false;
         }
-        Path directory = workingDirectory(proc);
+        Path directory = target(proc.resolve("cwd"));
         return arguments.stream()
                 .skip(main + 2L)
                 .anyMatch(argument -> resolves(directory, argument, mountPoint));
@@ -163,9 +178,9 @@ public final class MountTable {
         }
     }
 
-    private static @Nullable Path workingDirectory(Path proc) {
+    private static @Nullable Path target(Path link) {
         try {
-            return Files.readSymbolicLink(proc.resolve("cwd"));
+            return Files.readSymbolicLink(link);
         } catch (IOException _) {
             return null;
         }

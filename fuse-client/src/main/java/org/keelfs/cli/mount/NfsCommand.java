@@ -56,7 +56,7 @@ public final class NfsCommand {
                 throw new CliException(
                         ExitCode.USAGE, "no quotes, backslashes or line ends in the name, please");
             }
-            if (!MountTable.typeAt(mount).orElse("").equals("fuse.keelfs")) {
+            if (!MountTable.isKeelfs(MountTable.typeAt(mount).orElse(""))) {
                 throw new CliException(
                         ExitCode.NOT_FOUND, "nothing of Keelfs is mounted at " + directory);
             }

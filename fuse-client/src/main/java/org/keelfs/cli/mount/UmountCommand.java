@@ -9,11 +9,15 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Printable;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.mount.Mount;
 import org.keelfs.fuse.kernel.MountPoint;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** The command {@code keelfs umount}. */
@@ -21,6 +25,7 @@ import picocli.CommandLine.Parameters;
         name = "umount",
         description = {
             "Unmounts, and waits until everything is saved. Fails while a program uses the mount.",
+            "After 30 s without progress it names the unsaved files, and ends with exit code 3.",
             "A mount whose process is dead is taken away."
         })
 public final class UmountCommand implements Callable<Integer> {
@@ -32,6 +37,12 @@ public final class UmountCommand implements Callable<Integer> {
 
     @Parameters(paramLabel = "DIR", description = "Mount point.")
     Path directory = Path.of("");
+
+    @Option(
+            names = {"-f", "--force"},
+            description =
+                    "Also while programs use the mount. Their calls fail, also the waiting ones.")
+    boolean force;
 
     @Override
     public Integer call() throws IOException, InterruptedException {
@@ -45,9 +56,26 @@ public final class UmountCommand implements Callable<Integer> {
             MountPoint.abort(mountPoint);
         }
         Optional<ProcessHandle> process = MountTable.processOf(mountPoint);
-        unmount(mountPoint, process.isEmpty());
-        if (process.isPresent()) {
-            awaitEnd(process.get());
+        if (process.isEmpty()) {
+            unmount(mountPoint, true);
+            return ExitCode.OK;
+        }
+        Optional<Path> stateDir = MountTable.stateDirOf(process.get());
+        if (!force) {
+            unmount(mountPoint, false);
+        } else if (!process.get().destroy()) {
+            throw new CliException(
+                    ExitCode.REFUSED, "the mount at " + directory + " belongs to another user");
+        }
+        awaitEnd(process.get());
+        Optional<Path> unsaved =
+                stateDir.map(dir -> dir.resolve(Mount.UNSAVED_FILE)).filter(Files::exists);
+        if (unsaved.isPresent()) {
+            List<String> files = Files.readAllLines(unsaved.get());
+            files.forEach(file -> System.err.println("not saved: " + Printable.of(file)));
+            throw new CliException(
+                    ExitCode.UNSAVED,
+                    "could not save the changes of " + Plural.of(files.size(), "file"));
         }
         return ExitCode.OK;
     }
@@ -75,7 +103,9 @@ public final class UmountCommand implements Callable<Integer> {
         boolean root = Files.getOwner(Path.of("/proc/self")).getName().equals("root");
         List<String> command =
                 new ArrayList<>(
-                        root ? List.of("umount", "--internal-only") : List.of("fusermount3", "-u"));
+                        root
+                                ? List.of("umount", "--internal-only", "--no-canonicalize")
+                                : List.of("fusermount3", "-u"));
         if (dead) {
             command.add(root ? "-l" : "-z");
         }

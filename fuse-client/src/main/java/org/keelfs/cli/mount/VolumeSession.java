@@ -26,6 +26,7 @@ import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.block.BlockDevices;
+import org.keelfs.client.mount.ClientKind;
 import org.keelfs.client.mount.ClientStack;
 import org.keelfs.client.mount.MountConfig;
 import org.keelfs.client.mount.VolumeSnapshots;
@@ -169,14 +170,16 @@ public final class VolumeSession implements AutoCloseable {
         }
 
         public VolumeSession open() throws IOException {
-            return open("(command)");
+            return open("(command)", Map.of());
         }
 
         /**
+         * Opens a session that waits through outages, as a mount does.
+         *
          * @param purpose names this client in {@code keelfs status}
          */
-        VolumeSession open(String purpose) throws IOException {
-            return open(purpose, Map.of());
+        VolumeSession openDaemon(String purpose) throws IOException {
+            return open(ClientKind.DAEMON, purpose, Map.of());
         }
 
         private ClientSettings settings(Map<String, String> overrides) throws IOException {
@@ -211,6 +214,11 @@ public final class VolumeSession implements AutoCloseable {
          */
         public VolumeSession open(String purpose, Map<String, String> overrides)
                 throws IOException {
+            return open(ClientKind.COMMAND, purpose, overrides);
+        }
+
+        private VolumeSession open(ClientKind kind, String purpose, Map<String, String> overrides)
+                throws IOException {
             ClientSettings settings = settings(overrides);
             // Each command has an identity of its own: several commands may run at once, and beside
             // mounts.
@@ -218,7 +226,7 @@ public final class VolumeSession implements AutoCloseable {
             settings.set("state-dir", stateDir.toString());
             // At the end of the process, also by Ctrl-C.
             Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(stateDir)));
-            ClientStack stack = ClientStack.open(settings.conclude(), purpose);
+            ClientStack stack = ClientStack.open(settings.conclude(), kind, purpose);
             Runtime.getRuntime().addShutdownHook(new Thread(stack::abandon));
             return new VolumeSession(stack);
         }
@@ -254,6 +262,11 @@ public final class VolumeSession implements AutoCloseable {
 
     BlockDevices devices() {
         return devices;
+    }
+
+    /** {@link ClientStack#writeBackSteps}. */
+    long writeBackSteps() {
+        return stack.writeBackSteps();
     }
 
     public VolumeFiles files() {

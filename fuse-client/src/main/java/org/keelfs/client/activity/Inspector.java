@@ -12,4 +12,10 @@ public interface Inspector {
      * @param thread that asks
      */
     byte[] answer(Name question, int uid, int thread);
+
+    /**
+     * syncfs(2): stores all changes of the mount. Waits. Throws {@code FsException} if some are not
+     * stored.
+     */
+    default void syncFileSystem() {}
 }

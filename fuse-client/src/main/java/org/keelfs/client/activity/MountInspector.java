@@ -44,6 +44,12 @@ public final class MountInspector implements Inspector {
      */
     public static final String PROCESSES = "system.keelfs.processes";
 
+    /**
+     * An empty extended attribute. Reading it stores all changes of the mount, and fails as
+     * syncfs(2) does.
+     */
+    public static final String SYNC = "system.keelfs.sync";
+
     private static final Logger LOG = LoggerFactory.getLogger(MountInspector.class);
 
     /** Longer waits are logged, and again after every {@link #AGAIN_NS}. */
@@ -127,7 +133,7 @@ public final class MountInspector implements Inspector {
     /** Whether this attribute of the root directory is a question to the mount. */
     public static boolean isQuestion(Name attribute) {
         String text = attribute.toString();
-        return text.equals(WAITS) || text.equals(PROCESSES);
+        return text.equals(WAITS) || text.equals(PROCESSES) || text.equals(SYNC);
     }
 
     /**

@@ -14,6 +14,13 @@ public final class Processes {
      */
     private static final long KILL = 1L << (9 - 1);
 
+    // From linux/sched.h.
+    private static final long PF_EXITING = 0x4;
+    private static final long PF_SIGNALED = 0x400;
+
+    /** Place of the flags among the fields behind the name in /proc/PID/stat. */
+    private static final int FLAGS_FIELD = 6;
+
     private Processes() {}
 
     /**
@@ -62,10 +69,35 @@ public final class Processes {
     /** Whether a thread is being killed. False when it has ended, or when this cannot be known. */
     public static boolean isSurelyBeingKilled(int thread) {
         try {
-            return hasKillPending(thread);
+            return (flags(thread) & PF_SIGNALED) != 0 || hasKillPending(thread);
         } catch (IOException | NumberFormatException _) {
             return false;
         }
+    }
+
+    /**
+     * Whether a thread is within exit(2), where no signal reaches it. False when this cannot be
+     * known.
+     */
+    public static boolean isExiting(int thread) {
+        try {
+            return (flags(thread) & PF_EXITING) != 0;
+        } catch (IOException | NumberFormatException _) {
+            return false;
+        }
+    }
+
+    private static long flags(int thread) throws IOException {
+        // Reading stat waits for an execve(2), which may wait for this mount. An exiting thread has
+        // no memory.
+        if (status(thread).containsKey("VmSize")) {
+            return 0;
+        }
+        String stat =
+                Files.readString(Path.of("/proc/" + thread + "/stat"), StandardCharsets.ISO_8859_1);
+        String[] fields =
+                stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ", FLAGS_FIELD + 2);
+        return fields.length > FLAGS_FIELD ? Long.parseLong(fields[FLAGS_FIELD]) : 0;
     }
 
     private static boolean hasKillPending(int thread) throws IOException {

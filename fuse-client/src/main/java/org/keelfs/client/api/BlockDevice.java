@@ -37,6 +37,11 @@ public interface BlockDevice {
     /** Makes all writes and trims durable that have returned, on any thread. */
     void flush();
 
+    /** False: a write is durable when it returns. */
+    default boolean hasWriteCache() {
+        return true;
+    }
+
     /**
      * Extents from this offset on, without gaps: at least one, and together at most {@code length}.
      */

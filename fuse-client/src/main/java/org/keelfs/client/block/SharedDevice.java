@@ -250,6 +250,11 @@ final class SharedDevice implements BlockDevice, Attachment {
     }
 
     @Override
+    public boolean hasWriteCache() {
+        return false;
+    }
+
+    @Override
     public List<Extent> extents(long offset, long length) {
         var extents = new ArrayList<Extent>();
         long mapped = Math.min(length, (long) MAPPED_MAX * chunkSectors * SECTOR);

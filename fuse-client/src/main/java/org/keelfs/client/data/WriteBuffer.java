@@ -83,7 +83,9 @@ final class WriteBuffer {
         long end = offset + source.remaining();
         long from = RunSplitter.sectorOf(offset);
         int sectors = (int) (RunSplitter.sectorEnd(end) - from);
-        if (!passBacklog(file, mayWait) || !enter(file, sectors, mayWait, deadlineNs)) {
+        if (!passBacklog(file, mayWait)
+                || !passReserve(file, mayWait, deadlineNs)
+                || !enter(file, sectors, mayWait, deadlineNs)) {
             return Outcome.WOULD_WAIT;
         }
         int unused = sectors;
@@ -151,6 +153,28 @@ final class WriteBuffer {
                 Thread.currentThread().interrupt();
                 throw new FsException(Errno.EINTR, "interrupted waiting for write-back");
             }
+        }
+        return true;
+    }
+
+    /**
+     * The last quarter of the buffer is for files without a run in flight. So a file whose nodes
+     * are silent does not stop the others. Returns false if the writer would have to wait, and may
+     * not.
+     */
+    private boolean passReserve(FilePages file, boolean mayWait, long deadlineNs) {
+        while (room.availablePermits() < roomMax / 4) {
+            FlushOp oldest;
+            try (var _ = file.lock.hold()) {
+                if (file.flushes.isEmpty()) {
+                    break;
+                }
+                oldest = file.flushes.iterator().next();
+            }
+            if (!mayWait) {
+                return false;
+            }
+            new Waits(deadlines).awaitEnd(oldest.done, deadlineNs, "write-back of " + file.inode);
         }
         return true;
     }

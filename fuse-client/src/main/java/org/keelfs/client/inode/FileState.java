@@ -37,6 +37,12 @@ public final class FileState implements AutoCloseable {
      */
     public volatile boolean writeRefused;
 
+    /**
+     * Whether a truncation has removed old contents, and no close(2) has begun to store the new
+     * ones.
+     */
+    public volatile boolean wasShortened;
+
     private final FileStates states;
     private final Condition sent;
     private boolean sending;

@@ -13,6 +13,9 @@ public final class WriteErrors {
     /** Number of errors that some fsync(2) has reported. */
     private int told;
 
+    /** Number of errors at the last syncfs(2). */
+    private int toldToSync;
+
     private @Nullable Errno last;
 
     public synchronized void add(Errno errno) {
@@ -29,6 +32,13 @@ public final class WriteErrors {
     public synchronized int tell() {
         told = count;
         return count;
+    }
+
+    /** Whether syncfs(2) has a new error to report. The error stays for fsync(2). */
+    public synchronized boolean tellSync() {
+        boolean isNew = count != told && count != toldToSync;
+        toldToSync = count;
+        return isNew;
     }
 
     /**

@@ -4,6 +4,7 @@ import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Waiter;
@@ -41,7 +42,7 @@ public final class FileLocks {
     private final LockCalls calls;
     private final LockedInodes inodes;
     private final int host;
-    private final long operationTimeoutMs;
+    private final Deadlines deadlines;
 
     /**
      * @param blocking runs tasks that wait, each on its own thread
@@ -52,7 +53,7 @@ public final class FileLocks {
         this.calls = new LockCalls(session, blocking);
         this.inodes = new LockedInodes(calls, blocking, host);
         this.host = host;
-        this.operationTimeoutMs = operationTimeoutMs;
+        this.deadlines = new Deadlines(operationTimeoutMs, session.deadlines().progress());
     }
 
     /**
@@ -146,7 +147,7 @@ public final class FileLocks {
     }
 
     private Waiter ask(LockWant want, boolean tests) {
-        long deadlineNs = System.nanoTime() + operationTimeoutMs * 1_000_000;
+        long deadlineNs = deadlines.next();
         Waiter waiter = inodes.enter(want, tests);
         try {
             while (true) {
@@ -157,7 +158,7 @@ public final class FileLocks {
                 if (step == Step.DONE) {
                     return waiter;
                 }
-                if (step == Step.RECALLING && !want.waits() && System.nanoTime() > deadlineNs) {
+                if (step == Step.RECALLING && !want.waits() && deadlines.isOver(deadlineNs)) {
                     throw new FsException(Errno.EIO, want.inode() + ": another mount is silent");
                 }
                 if (step != Step.AGAIN && await(waiter, step)) {

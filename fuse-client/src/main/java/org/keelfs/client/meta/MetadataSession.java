@@ -109,7 +109,7 @@ public final class MetadataSession implements AutoCloseable {
         this.timer = timer;
         this.blocking = blocking;
         this.rpc = connect.apply(this::onRequest);
-        this.opener = new SessionOpener(config, listener, rpc, pauses::pauseLongest);
+        this.opener = new SessionOpener(config, deadlines, listener, rpc, pauses::pauseLongest);
     }
 
     /** Opens the session. ENOENT when the volume does not exist. */
@@ -199,14 +199,16 @@ public final class MetadataSession implements AutoCloseable {
             Parser<M> parser,
             Consumer<M> onArrival,
             long within) {
-        long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
+        long deadlineNs = deadlines.next();
         RetryPauses.Series retries = pauses.begin();
         while (true) {
             requireAdmitted();
             OpenSession in = current();
             // The next session must not end because the server does not know this one.
             long id = within == ANY_SESSION ? in.id : within;
-            long leftMs = Math.max(1, (deadlineNs - System.nanoTime()) / 1_000_000);
+            long leftMs =
+                    Math.clamp(
+                            deadlines.leftNs(deadlineNs) / 1_000_000, 1, Deadlines.ATTEMPT_MAX_MS);
             try {
                 return new Arrival<>(in, parser, onArrival)
                         .call(rpc, method, body.apply(id), leftMs);
@@ -220,7 +222,7 @@ public final class MetadataSession implements AutoCloseable {
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
                 }
                 noteBusy(e);
-                if (System.nanoTime() + retries.nextMs() * 1_000_000 >= deadlineNs || closed) {
+                if (deadlines.leftNs(deadlineNs) <= retries.nextMs() * 1_000_000 || closed) {
                     LOG.warn("{}: gave up after the deadline: {}", method, e.getMessage());
                     throw new FsException(Errno.EIO, method + ": " + e.getMessage());
                 }
@@ -316,7 +318,7 @@ public final class MetadataSession implements AutoCloseable {
                                         rpc,
                                         RpcMethod.SUBMIT,
                                         in.request(first, commands),
-                                        config.operationTimeoutMs());
+                                        deadlines.ofAttempts().timeoutMs());
                 Answers.requireComplete(commands.size(), reply);
                 in.commands.end(first);
                 in.learnPool(reply);

@@ -1,6 +1,7 @@
 package org.keelfs.client.meta;
 
 import com.google.protobuf.ByteString;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.rpc.RpcCaller;
@@ -16,6 +17,7 @@ final class SessionOpener {
     private static final long ATTEMPT_MS = 5_000;
 
     private final SessionConfig config;
+    private final Deadlines deadlines;
     private final SessionListener listener;
     private final RpcCaller rpc;
     private final Runnable pause;
@@ -27,8 +29,14 @@ final class SessionOpener {
     /**
      * @param pause before another attempt
      */
-    SessionOpener(SessionConfig config, SessionListener listener, RpcCaller rpc, Runnable pause) {
+    SessionOpener(
+            SessionConfig config,
+            Deadlines deadlines,
+            SessionListener listener,
+            RpcCaller rpc,
+            Runnable pause) {
         this.config = config;
+        this.deadlines = deadlines;
         this.listener = listener;
         this.rpc = rpc;
         this.pause = pause;
@@ -65,7 +73,9 @@ final class SessionOpener {
                         .setMountId(ByteString.copyFrom(mountId))
                         .setReplacesPredecessor(true)
                         .build();
-        long deadlineNs = System.nanoTime() + config.operationTimeoutMs() * 1_000_000;
+        // A start must not wait for ever: the boot of its host may depend on it.
+        Deadlines limit = volumeId == 0 ? deadlines.ofAttempts() : deadlines;
+        long deadlineNs = limit.next();
         while (true) {
             try {
                 RpcReply reply =
@@ -78,7 +88,7 @@ final class SessionOpener {
                 if (e.status() == RpcStatus.NOT_LEADER && volumeId == 0) {
                     throw new FsException(Errno.EIO, String.valueOf(e.getMessage()), e);
                 }
-                if (!Answers.isRetryable(e.status()) || System.nanoTime() > deadlineNs) {
+                if (!Answers.isRetryable(e.status()) || limit.isOver(deadlineNs)) {
                     throw new FsException(Errno.EIO, "cannot open a session: " + e.getMessage(), e);
                 }
                 pause.run();

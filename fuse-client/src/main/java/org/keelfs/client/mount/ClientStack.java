@@ -17,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.PauseDetector;
 import org.keelfs.base.Plural;
 import org.keelfs.client.activity.AccessLog;
 import org.keelfs.client.activity.Activity;
@@ -44,6 +45,7 @@ import org.keelfs.client.quorum.NodeConnections;
 import org.keelfs.client.quorum.QuorumConfig;
 import org.keelfs.client.rights.CheckedFileSystem;
 import org.keelfs.client.vfs.Vfs;
+import org.keelfs.client.vfs.VfsOptions;
 import org.keelfs.config.TlsFiles;
 import org.keelfs.crypto.VolumeKeys;
 import org.keelfs.join.CertificateKeeper;
@@ -139,6 +141,7 @@ public final class ClientStack implements AutoCloseable {
      */
     private ClientStack(
             MountConfig config,
+            ClientKind kind,
             String directory,
             Activity activity,
             KernelCache kernel,
@@ -160,10 +163,10 @@ public final class ClientStack implements AutoCloseable {
                         request -> request.fail(RpcStatus.BUSY, "the mount starts"));
         this.leader = newFinder(request -> incoming.get().onRequest(request));
         this.control = leader.side();
-        this.session = newSession(incoming::set);
+        this.session = newSession(kind, incoming::set);
         leader.onNewLeader(session::onServerChanged);
         closers.push(session::close);
-        long timeoutMs = config.operationTimeoutMs();
+        long timeoutMs = config.timeoutMs(kind);
         this.leases = new Leases(session, timeoutMs);
         this.locks = new FileLocks(session, blocking, Host.number(), timeoutMs);
         session.open();
@@ -185,7 +188,7 @@ public final class ClientStack implements AutoCloseable {
         closers.push(io::close);
         this.data =
                 new BufferedFileData(
-                        config.dataPath(session.volume().getChunkBytes()),
+                        config.dataPath(session.volume().getChunkBytes(), timeoutMs),
                         io,
                         keys,
                         names::areTruncationsKnownElseSend,
@@ -206,7 +209,7 @@ public final class ClientStack implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        config.accessRule(),
+                        new VfsOptions(config.accessRule(), config.syncClose()),
                         notifier,
                         kernel);
         this.checked = new CheckedFileSystem(vfs, session);
@@ -232,12 +235,16 @@ public final class ClientStack implements AutoCloseable {
                 incoming);
     }
 
-    private MetadataSession newSession(Consumer<RpcHandler> incoming) {
+    private MetadataSession newSession(ClientKind kind, Consumer<RpcHandler> incoming) {
+        var progress = new PauseDetector(transport.progress(), System::nanoTime);
+        var _ =
+                timer.scheduleWithFixedDelay(
+                        progress::tick, 0, PauseDetector.TICK_MS, TimeUnit.MILLISECONDS);
         var sessionConfig =
                 new SessionConfig(
                         config.volume(),
                         identity.id(),
-                        config.operationTimeoutMs(),
+                        config.timeoutMs(kind),
                         config.leaseMarginMs());
         return new MetadataSession(
                 sessionConfig,
@@ -247,19 +254,24 @@ public final class ClientStack implements AutoCloseable {
                     return leader;
                 },
                 control,
-                transport.progress(),
+                progress,
                 Clock.SYSTEM,
                 timer,
                 blocking);
     }
 
     /**
-     * {@link #open(MountConfig, String, Activity, KernelCache)} without an adapter.
+     * {@link #open(MountConfig, ClientKind, String, Activity, KernelCache)} for a command.
      *
      * @param purpose stands in the place of the mounted directory in {@code keelfs status}
      */
     public static ClientStack open(MountConfig config, String purpose) {
-        return open(config, purpose, new Activity(List::of), KernelCache.NONE);
+        return open(config, ClientKind.COMMAND, purpose);
+    }
+
+    /** The same for any client without an adapter. */
+    public static ClientStack open(MountConfig config, ClientKind kind, String purpose) {
+        return open(config, kind, purpose, new Activity(List::of), KernelCache.NONE);
     }
 
     /**
@@ -271,11 +283,15 @@ public final class ClientStack implements AutoCloseable {
      * @param kernel the adapter's view of the kernel's caches
      */
     public static ClientStack open(
-            MountConfig config, String directory, Activity activity, KernelCache kernel) {
+            MountConfig config,
+            ClientKind kind,
+            String directory,
+            Activity activity,
+            KernelCache kernel) {
         var closers = new ArrayDeque<Runnable>();
         ClientStack stack = null;
         try {
-            stack = new ClientStack(config, directory, activity, kernel, closers);
+            stack = new ClientStack(config, kind, directory, activity, kernel, closers);
             stack.startTasks();
             return stack;
         } catch (IOException e) {
@@ -409,6 +425,11 @@ public final class ClientStack implements AutoCloseable {
         return vfs;
     }
 
+    /** A number that grows while dirty bytes move. */
+    public long writeBackSteps() {
+        return data.statistics().writeBackSteps();
+    }
+
     public FileSystem fileSystem() {
         return plainNames.above(new AuditedFileSystem(checked, accesses, vfs::in), vfs);
     }
@@ -539,6 +560,11 @@ public final class ClientStack implements AutoCloseable {
             LOG.info(
                     "Unmounting: {} still to be written", Plural.of(dirty, "file is", "files are"));
         }
+        return unsaved();
+    }
+
+    /** The files with changes that the servers lack. Never waits. */
+    List<String> unsaved() {
         return vfs.finalFlush().unsaved().stream().map(plainNames::describe).toList();
     }
 

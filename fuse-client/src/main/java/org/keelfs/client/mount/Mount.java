@@ -8,6 +8,8 @@ import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.client.activity.Inspector;
+import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.rights.SwappedIds;
 import org.keelfs.fuse.FuseMount;
@@ -15,6 +17,7 @@ import org.keelfs.fuse.jnr.JnrMount;
 import org.keelfs.fuse.kernel.KernelMount;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountOptions;
+import org.keelfs.model.Name;
 import org.keelfs.process.DaemonProcess;
 import org.keelfs.process.OldGeneration;
 import org.slf4j.Logger;
@@ -41,14 +44,16 @@ public final class Mount {
 
     /**
      * File in the state directory with the names of files that the last mount could not save, one a
-     * line. {@code down} reads it.
+     * line. {@code down} and {@code keelfs umount} read it.
      */
-    private static final String UNSAVED_FILE = "unsaved";
+    public static final String UNSAVED_FILE = "unsaved";
 
     /** The kernel ends the connection within umount(2), unless the mount has a copy. */
     private static final Duration UNMOUNT_WAIT = Duration.ofSeconds(3);
 
     private static final Duration POLL = Duration.ofSeconds(1);
+
+    private static final Duration UNMOUNT_MAX = Duration.ofSeconds(9);
 
     private Mount() {}
 
@@ -74,22 +79,27 @@ public final class Mount {
                         config.readAheadKb(),
                         config.locks(),
                         List.of(config.stateDir().toAbsolutePath()),
-                        true);
+                        true,
+                        config.syncfs());
         FuseMount mount =
                 config.adapter().equals("jnr")
                         ? JnrMount.prepare(dir, options)
                         : KernelMount.prepare(dir, options);
         ClientStack stack =
-                ClientStack.open(config, dir.toString(), mount.activity(), mount.cache());
+                ClientStack.open(
+                        config, ClientKind.DAEMON, dir.toString(), mount.activity(), mount.cache());
         var lostAndFound = new LostAndFound(stack, mount.cache());
         var ended = new CountDownLatch(1);
         var stopping = new AtomicBoolean();
         int[] code = {CLEAN};
-        Thread hook = new Thread(() -> stop(mount, stack, ended, stopping, code), "keelfs-stop");
+        Thread hook =
+                new Thread(
+                        () -> stop(mount, stack, config.stateDir(), ended, stopping, code),
+                        "keelfs-stop");
         try {
             boolean _ = config.stateDir().resolve(UNSAVED_FILE).toFile().delete();
             lostAndFound.start();
-            mount.start(forKernel(stack.fileSystem(), mount), stack.inspector());
+            mount.start(forKernel(stack.fileSystem(), mount), inspector(stack));
             Runtime.getRuntime().addShutdownHook(hook);
             // SIGHUP only opens the log again. CertificateKeeper renews the certificate.
             DaemonProcess.onHangUp(() -> {});
@@ -119,6 +129,25 @@ public final class Mount {
                 : files;
     }
 
+    private static Inspector inspector(ClientStack stack) {
+        return new Inspector() {
+            @Override
+            public byte[] answer(Name question, int uid, int thread) {
+                if (!question.toString().equals(MountInspector.SYNC)) {
+                    return stack.inspector().answer(question, uid, thread);
+                }
+                stack.vfs().finalFlush().flushMappedPages();
+                syncFileSystem();
+                return new byte[0];
+            }
+
+            @Override
+            public void syncFileSystem() {
+                stack.vfs().finalFlush().syncAndReport();
+            }
+        };
+    }
+
     private static boolean removed(Thread hook) {
         try {
             return Runtime.getRuntime().removeShutdownHook(hook);
@@ -133,6 +162,10 @@ public final class Mount {
             stack.close();
             return CLEAN;
         }
+        return report(unsaved, stateDir);
+    }
+
+    private static int report(List<String> unsaved, Path stateDir) {
         unsaved.forEach(file -> LOG.error("Unsaved data is lost: {}", file));
         try {
             Files.write(stateDir.resolve(UNSAVED_FILE), unsaved);
@@ -146,17 +179,23 @@ public final class Mount {
     private static void stop(
             FuseMount mount,
             ClientStack stack,
+            Path stateDir,
             CountDownLatch ended,
             AtomicBoolean stopping,
             int[] code) {
         stopping.set(true);
         try {
-            if (mount.isMounted()) {
-                unmount(mount, stack);
+            // umount(2) waits for mapped pages, and these may wait for silent servers.
+            if (mount.isMounted()
+                    && !Thread.ofPlatform()
+                            .daemon()
+                            .start(() -> unmount(mount, stack))
+                            .join(UNMOUNT_MAX)) {
+                mount.abort();
             }
             if (!ended.await(STOP_S, TimeUnit.SECONDS)) {
                 LOG.error("Gave up after {} s", STOP_S);
-                code[0] = UNSAVED;
+                code[0] = report(stack.unsaved(), stateDir);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

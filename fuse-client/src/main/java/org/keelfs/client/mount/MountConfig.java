@@ -5,6 +5,7 @@ import java.nio.file.Path;
 import java.util.EnumSet;
 import java.util.Locale;
 import java.util.Set;
+import org.keelfs.base.Deadlines;
 import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.data.DataConfig;
 import org.keelfs.client.quorum.RelayMode;
@@ -86,8 +87,9 @@ public record MountConfig(
         @Setting(doc = "Port for Prometheus on 127.0.0.1; 0 for none", value = "0", max = 65_535)
                 int metricsPort,
         @Setting(
-                        doc = "Time after which an operation ends with EIO",
-                        value = "1m",
+                        doc =
+                                "Time without progress after which an operation ends with EIO; auto: no limit for mounts and block devices, 1m for commands and the adapter jnr",
+                        value = Setting.AUTO,
                         min = 1,
                         max = 86_400_000)
                 long operationTimeoutMs,
@@ -114,7 +116,14 @@ public record MountConfig(
                                 "Metadata operations wait for the server's log, instead of being"
                                         + " answered locally under a lease or a directory delegation",
                         value = "false")
-                boolean syncNamespace) {
+                boolean syncNamespace,
+        @Setting(doc = "close(2) stores a written file, and reports its error", value = "false")
+                boolean syncClose,
+        @Setting(
+                        doc =
+                                "sync(2) and syncfs(2) store everything; needs root and a loop device, and gives the mount the type fuseblk",
+                        value = "false")
+                boolean syncfs) {
     /** Smallest write buffer: four frames of 1 MiB. One file needs this much to keep moving. */
     static final long BUFFER_BYTES_MIN = 4L << 20;
 
@@ -170,8 +179,21 @@ public record MountConfig(
         return RelayMode.valueOf(relay.toUpperCase(Locale.ROOT));
     }
 
+    /**
+     * The timeout of operations. The adapter jnr cannot end the wait of a killed program, so it has
+     * a limit.
+     */
+    long timeoutMs(ClientKind kind) {
+        if (operationTimeoutMs != 0) {
+            return operationTimeoutMs;
+        }
+        return kind == ClientKind.COMMAND || adapter.equals("jnr")
+                ? Deadlines.ATTEMPT_MAX_MS
+                : Deadlines.UNLIMITED_MS;
+    }
+
     /** The limits of the data path, for a volume with chunks of this size. */
-    DataConfig dataPath(int chunkBytes) {
+    DataConfig dataPath(int chunkBytes, long timeoutMs) {
         return new DataConfig(
                 chunkBytes,
                 writeBufferBytes,
@@ -179,6 +201,6 @@ public record MountConfig(
                 cleanCacheBytes,
                 dirtyAgeMs,
                 DataConfig.READ_AHEAD_BYTES_MAX,
-                operationTimeoutMs);
+                timeoutMs);
     }
 }

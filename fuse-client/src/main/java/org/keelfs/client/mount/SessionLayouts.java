@@ -91,6 +91,11 @@ final class SessionLayouts implements LayoutSource {
     }
 
     @Override
+    public boolean isRefused() {
+        return session.isRefused();
+    }
+
+    @Override
     public long serverTimeMs() {
         return session.serverTimeMs();
     }

@@ -170,7 +170,7 @@ public final class NamespaceWriter {
     }
 
     public void awaitRoom() {
-        long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
+        long deadlineNs = deadlines.next();
         synchronized (this) {
             while (queue.isFull()) {
                 queue.want(queue.lastNumber());
@@ -456,7 +456,7 @@ public final class NamespaceWriter {
     }
 
     private void await(long number) {
-        long deadlineNs = System.nanoTime() + timeoutMs * 1_000_000;
+        long deadlineNs = deadlines.next();
         while (queue.answered() < number) {
             queue.want(number);
             wakeSender();

@@ -121,7 +121,11 @@ final class StripeReader {
                 return;
             }
             boolean moved = !pack.refresh().ids().equals(places.ids());
-            boolean waits = attempt == Attempt.SILENT && !isCheck && !pack.isLost();
+            boolean waits =
+                    attempt == Attempt.SILENT
+                            && !isCheck
+                            && !pack.isLost()
+                            && io.mayReturn(places.nodes(failed == 0 ? allowed : failed));
             if ((!moved && !waits) || io.deadlines().isOver(deadlineNs)) {
                 throw lost(places, attempt);
             }

@@ -377,6 +377,7 @@ public final class ChunkIo implements AutoCloseable {
             if (chunk.grant().mode() != ChunkGrant.Mode.WRITE || !chunk.onWriting(run)) {
                 throw stale(chunk);
             }
+            long deadlineNs = opener.deadlines().next();
             var round =
                     new WriteRound(
                             chunk.session(),
@@ -395,7 +396,7 @@ public final class ChunkIo implements AutoCloseable {
                                     payload.release();
                                 }
                             })
-                    .thenApply(outcome -> delta(chunk, run, outcome));
+                    .thenApply(outcome -> delta(chunk, run, outcome, deadlineNs));
         } catch (RuntimeException e) {
             if (payload != null) {
                 payload.release();
@@ -404,7 +405,7 @@ public final class ChunkIo implements AutoCloseable {
         }
     }
 
-    private int delta(OpenChunk chunk, SectorRun run, WriteOutcome outcome) {
+    private int delta(OpenChunk chunk, SectorRun run, WriteOutcome outcome, long deadlineNs) {
         return switch (outcome) {
             case WriteOutcome.Stored stored -> stored.allocatedDelta() - chunk.cover(run);
             case WriteOutcome.NoSpace(var full) ->
@@ -417,6 +418,11 @@ public final class ChunkIo implements AutoCloseable {
                         "%s %s is not stored: no majority, %s"
                                 .formatted(chunk.id(), run, nodes.whyNoMajority(silent));
                 nodes.warn(what);
+                if (opener.waitsOn(chunk, deadlineNs)) {
+                    // The seal of the next epoch waits for the nodes, and holds no send buffer.
+                    chunk.endEpoch();
+                    throw stale(chunk);
+                }
                 throw new FsException(Errno.EIO, what);
             }
         };
@@ -485,8 +491,13 @@ public final class ChunkIo implements AutoCloseable {
                                             CompletableFuture.completedFuture(stamps);
                                     case StaleEpoch _ ->
                                             stampsReopened(chunk, part.run(), deadlineNs);
+                                    case QuorumLost _ when opener.waitsOn(chunk, deadlineNs) ->
+                                            stampsLater(chunk, part.run(), deadlineNs);
                                     case QuorumLost(var silent) ->
                                             noStamps(chunk, nodes.whyNoMajority(silent));
+                                    case ReadOutcome.NoSource _
+                                            when opener.isAttemptOver(deadlineNs) ->
+                                            noStamps(chunk, "no replica can read it");
                                     default -> stampsLater(chunk, part.run(), deadlineNs);
                                 });
     }

@@ -133,7 +133,31 @@ final class ChunkOpener {
     }
 
     RoundTimes times(long attemptMs) {
-        return times(attemptMs, config.operationTimeoutMs());
+        return times(attemptMs, deadlines.ofAttempts().timeoutMs());
+    }
+
+    /**
+     * Whether an operation goes on after a round without a majority. It waits for silent nodes, but
+     * not for nodes that refuse.
+     */
+    boolean waitsOn(OpenChunk chunk, long deadlineNs) {
+        boolean paused =
+                deadlines.progress().sincePauseNs() / 1_000_000
+                        < deadlines.ofAttempts().timeoutMs();
+        return !deadlines.isOver(deadlineNs)
+                && !chunk.isForgotten()
+                && !layouts.isRefused()
+                && (paused || chunk.unanswering().anyMatch(shared.nodes()::mayReturn));
+    }
+
+    /**
+     * Whether the operation with this deadline has had the time of one attempt. Damage is not
+     * waited for any longer.
+     */
+    boolean isAttemptOver(long deadlineNs) {
+        Deadlines attempts = deadlines.ofAttempts();
+        return attempts.isOver(
+                deadlineNs - (deadlines.timeoutMs() - attempts.timeoutMs()) * 1_000_000);
     }
 
     RoundTimes times(long attemptMs, long timeoutMs) {
@@ -412,6 +436,8 @@ final class ChunkOpener {
                     again(opening, "its sealer state is lost", chunk.epoch());
             case StaleEpoch(long promised) ->
                     again(opening, "epoch " + promised + " is promised", chunk.epoch());
+            case QuorumLost(var silent) when waitsOn(chunk, opening.deadlineNs) ->
+                    again(opening, shared.nodes().whyNoMajority(silent), chunk.epoch());
             case QuorumLost(var silent) -> {
                 String why = shared.nodes().whyNoMajority(silent);
                 LOG.warn("{} cannot be opened: no majority; {}", chunk.id(), why);

@@ -92,6 +92,9 @@ final class ChunkReader {
         /** Each fresh epoch follows a pause. The pauses grow, also when the epochs do not help. */
         private boolean hasPaused;
 
+        /** Another read of the chunk has just failed, so this one gets little time. */
+        private boolean isShort;
+
         RunRead(OpenChunk chunk, SectorRun run, List<NodeId> avoid, Reopener reopener) {
             this.chunk = chunk;
             this.run = run;
@@ -193,7 +196,8 @@ final class ChunkReader {
         }
 
         private RoundTimes times() {
-            return chunk.isMajorityLost()
+            isShort = chunk.isMajorityLost();
+            return isShort
                     ? opener.times(config.hedgeMs(), 2 * config.hedgeMs())
                     : opener.times(config.hedgeMs());
         }
@@ -254,11 +258,20 @@ final class ChunkReader {
                     case ReadOutcome.NoSource(var damaged) -> {
                         onDamaged(damaged);
                         repair.catchUp(chunk);
-                        again("no replica can read it");
+                        if (!damaged.isEmpty() && opener.isAttemptOver(deadlineNs)) {
+                            fail("no replica can read it");
+                        } else {
+                            again("no replica can read it");
+                        }
                         return false;
                     }
                     case StaleEpoch _ -> {
                         reopen();
+                        return false;
+                    }
+                    case QuorumLost(var silent)
+                            when !isShort && opener.waitsOn(chunk, deadlineNs) -> {
+                        again("no majority; " + nodes.whyNoMajority(silent));
                         return false;
                     }
                     case QuorumLost(var silent) -> {

@@ -41,6 +41,11 @@ public final class FragmentIo {
         return opener.deadlines();
     }
 
+    /** Whether any of these nodes may come back. One that an administrator has removed does not. */
+    public boolean mayReturn(List<NodeId> silent) {
+        return silent.stream().anyMatch(opener.shared().nodes()::mayReturn);
+    }
+
     public LayoutSource server() {
         return opener.shared().layouts();
     }

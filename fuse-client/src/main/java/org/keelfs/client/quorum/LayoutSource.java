@@ -67,4 +67,9 @@ public interface LayoutSource {
     default TransferProgress progress() {
         return TransferProgress.NONE;
     }
+
+    /** Whether the metadata server refuses this client. The nodes then refuse it too. */
+    default boolean isRefused() {
+        return false;
+    }
 }

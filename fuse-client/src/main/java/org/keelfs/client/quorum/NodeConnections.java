@@ -29,6 +29,7 @@ public final class NodeConnections implements AutoCloseable {
     private final ThrottledLog degradedReads = new ThrottledLog(LOG::warn);
     private final Set<NodeId> degraded = new java.util.concurrent.ConcurrentSkipListSet<>();
     private final NodeDialer dialer;
+    private final Set<NodeId> removed = ConcurrentHashMap.newKeySet();
     private final QuorumConfig config;
     private final NodeDistances distances;
     private final ReadSources sources;
@@ -61,6 +62,11 @@ public final class NodeConnections implements AutoCloseable {
         var node = new NodeId(replica.getNode());
         learnAddress(node, replica);
         distances.learn(node, replica);
+        if (replica.getRemoved()) {
+            removed.add(node);
+        } else {
+            removed.remove(node);
+        }
         if (!replica.getAlive()) {
             link(node).onTrouble();
         }
@@ -157,6 +163,11 @@ public final class NodeConnections implements AutoCloseable {
     /** Whether the last call to the node got no answer. */
     boolean isSilent(NodeId node) {
         return links.get(node) instanceof Dialed dialed && dialed.link.isSilent();
+    }
+
+    /** Whether a silent node may come back. One that an administrator has removed does not. */
+    boolean mayReturn(NodeId node) {
+        return !removed.contains(node);
     }
 
     boolean isSuspect(NodeId node) {

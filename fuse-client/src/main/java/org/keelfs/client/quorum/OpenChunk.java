@@ -198,11 +198,13 @@ public class OpenChunk {
 
     /** The chunk if the nodes would refuse a request, or null. */
     static @Nullable OpenChunk ifExpired(@Nullable WantAnswer opened) {
-        return opened != null
-                        && opened.chunk() instanceof OpenChunk chunk
-                        && chunk.shared.layouts().serverTimeMs() >= chunk.layout.getExpiresMs()
+        return opened != null && opened.chunk() instanceof OpenChunk chunk && chunk.isExpired()
                 ? chunk
                 : null;
+    }
+
+    boolean isExpired() {
+        return shared.layouts().serverTimeMs() >= layout.getExpiresMs();
     }
 
     /** Whether a node has still to answer a request. */
@@ -460,6 +462,11 @@ public class OpenChunk {
         return onTheirWay.keySet().stream()
                 .filter(node -> isAwaited(node) || silent.contains(node))
                 .collect(Collectors.toSet());
+    }
+
+    /** The replicas that have not answered their last request. */
+    Stream<NodeId> unanswering() {
+        return awaited().stream().filter(node -> silent.contains(node) || nodes().isSilent(node));
     }
 
     /** A request was sent to this node. */

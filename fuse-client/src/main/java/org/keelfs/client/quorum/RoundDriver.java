@@ -133,7 +133,9 @@ final class RoundDriver<O> implements AnswerSink {
     @Override
     public void onAnswer(
             NodeId from, RegisterRequest request, SectorAnswer answer, PayloadBuffer frame) {
-        chunk.onSettled(from, true);
+        // An expired capability is no refusal: the next one comes when a metadata server answers.
+        chunk.onSettled(
+                from, !(answer instanceof SectorAnswer.CapabilityRefused && chunk.isExpired()));
         chunk.nodes().sources().onSettled(from, request, answer, System.nanoTime());
         chunk.nodes().missed().onSettled(from, request, answer, isSettledBySeal(answer));
         switch (answer) {

@@ -362,6 +362,7 @@ final class AttributeOperations {
             boolean sparse = file.hasHoles(data.unreportedSectors(state.inode));
             file.onResized(size, attributes.mtimeNs(), chunkBytes);
             if (size < old) {
+                state.wasShortened = true;
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);
                 }

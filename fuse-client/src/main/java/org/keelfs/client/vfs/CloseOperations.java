@@ -22,8 +22,15 @@ final class CloseOperations {
     private final Handles handles;
     private final UnlinkGrace kept;
     private final FreeSpace freeSpace;
+    private final CloseWriteBack writeBack;
 
-    CloseOperations(VfsParts parts, Handles handles, UnlinkGrace kept, FreeSpace freeSpace) {
+    CloseOperations(
+            VfsParts parts,
+            Handles handles,
+            UnlinkGrace kept,
+            FreeSpace freeSpace,
+            CloseWriteBack writeBack) {
+        this.writeBack = writeBack;
         this.leases = parts.leases();
         this.data = parts.data();
         this.states = parts.states();
@@ -34,14 +41,15 @@ final class CloseOperations {
 
     /**
      * close(2): reports lost bytes, and a write-back that fails at the moment. Waits for write-back
-     * only when space is short. The errors stay for fsync(2): a child process closes inherited
-     * descriptors at its end, and ignores the answer.
+     * only when space is short, or with the option sync_close. The errors stay for fsync(2): a
+     * child process closes inherited descriptors at its end, and ignores the answer.
      */
     void flush(Call call, InodeId inode, long handle) {
         FileHandle open = handles.file(handle);
         if (open == null || !open.isWritable()) {
             return;
         }
+        writeBack.onClose(call, inode);
         FsException failure = storeIfSpaceIsShort(call, inode);
         try (FileState state = states.locked(call, inode)) {
             Errno error = state.errors.after(open.errorsSeen);

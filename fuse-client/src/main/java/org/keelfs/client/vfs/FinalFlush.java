@@ -5,7 +5,9 @@ import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.base.Plural;
 import org.keelfs.client.data.FileData;
 import org.keelfs.client.inode.FileState;
 import org.keelfs.client.inode.FileStates;
@@ -83,6 +85,21 @@ public final class FinalFlush {
      */
     public void sync() {
         flushMappedPages();
+        storeChanges();
+    }
+
+    /**
+     * syncfs(2), for which the kernel has sent its pages. Reports each loss once that no fsync(2)
+     * has reported.
+     */
+    public void syncAndReport() {
+        storeChanges();
+        long lost = states.all().stream().filter(state -> state.errors.tellSync()).count();
+        FsException.require(
+                lost == 0, Errno.EIO, "changes of " + Plural.of(lost, "file") + " were lost");
+    }
+
+    private void storeChanges() {
         List<InodeId> dirty = data.dirtyInodes();
         Set<InodeId> changed = new LinkedHashSet<>(dirty);
         states.all().stream()

@@ -6,7 +6,6 @@ import java.util.concurrent.Executor;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.client.api.AccessRule;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.AttributesAnswer;
 import org.keelfs.client.api.Call;
@@ -115,7 +114,7 @@ public final class Vfs implements FileSystem {
             MetadataCache cache,
             FileData data,
             Clock clock,
-            AccessRule accessRule,
+            VfsOptions options,
             Executor notifier,
             KernelCache kernelCache) {
         this.notifier = notifier;
@@ -145,7 +144,8 @@ public final class Vfs implements FileSystem {
                 new MountQuotas(
                         session, reader, new UnsentUsage(writer, data, states, sizes, kept));
         var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas);
-        this.accessTimes = new AccessTimes(states, clock, accessRule, handles, reader, sizes);
+        this.accessTimes =
+                new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
         this.attributes = new AttributeOperations(parts, clock, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
         this.directories =
@@ -159,7 +159,8 @@ public final class Vfs implements FileSystem {
         this.opens =
                 new OpenOperations(
                         parts, handles, attributes, accessTimes, ahead, latestLookups, kernel);
-        this.closes = new CloseOperations(parts, handles, kept, freeSpace);
+        var atClose = new CloseWriteBack(parts, sizes, session::execute, options.syncClose());
+        this.closes = new CloseOperations(parts, handles, kept, freeSpace, atClose);
         this.files = new FileOperations(parts, clock, handles, kernel, sizes, locks, freeSpace);
         this.space = new SpaceOperations(parts, clock, meta, kernel, files, sizes);
         this.copies = new CopyOperations(parts, files, sizes, chunkBytes);

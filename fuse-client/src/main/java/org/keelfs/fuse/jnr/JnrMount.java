@@ -8,12 +8,17 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.client.activity.Activity;
 import org.keelfs.client.activity.Inspector;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
+import org.keelfs.client.api.ForwardingFileSystem;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.fuse.kernel.MountException;
 import org.keelfs.fuse.kernel.MountLife;
 import org.keelfs.fuse.kernel.MountOptions;
 import org.keelfs.fuse.kernel.MountPoint;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import ru.serce.jnrfuse.FuseException;
@@ -50,6 +55,9 @@ public final class JnrMount extends MountLife {
      * @throws MountException with a message for the user
      */
     public static JnrMount prepare(Path dir, MountOptions options) {
+        if (options.syncfs()) {
+            throw new MountException("the option syncfs needs adapter=kernel");
+        }
         return new JnrMount(MountPoint.checked(dir, options.ownDirectories()), options);
     }
 
@@ -71,7 +79,7 @@ public final class JnrMount extends MountLife {
             throw new MountException(
                     "adapter jnr needs a host with the role root; use adapter=kernel");
         }
-        JnrOperations operations = operations(fileSystem);
+        JnrOperations operations = operations(withSync(fileSystem, inspector));
         MountPoint.unmountIfDead(dir());
         Thread.ofPlatform().daemon().name("fuse-jnr").start(() -> serve(operations));
         try {
@@ -95,6 +103,18 @@ public final class JnrMount extends MountLife {
         var _ = onServed();
         operations.disownShutdownHook();
         LOG.info("mounted on {} with libfuse 2", dir());
+    }
+
+    /** Of the questions to a mount, this adapter answers only {@link MountInspector#SYNC}. */
+    private static FileSystem withSync(FileSystem files, Inspector inspector) {
+        return new ForwardingFileSystem(files) {
+            @Override
+            public byte[] getXattr(Call call, InodeId inode, Name name) {
+                return inode.equals(InodeId.ROOT) && name.toString().equals(MountInspector.SYNC)
+                        ? inspector.answer(name, call.caller().uid(), call.pid())
+                        : super.getXattr(call, inode, name);
+            }
+        };
     }
 
     private static JnrOperations operations(FileSystem fileSystem) {

@@ -141,6 +141,7 @@ final class Dispatch {
             case Opcode.SETLK -> setlk(x, callers.plain(x, mayBlock), false);
             case Opcode.SETLKW -> setlk(x, callers.plain(x, mayBlock), true);
             case Opcode.IOCTL -> ioctls.serve(x, callers.withCredentials(x, 0, mayBlock));
+            case Opcode.SYNCFS -> syncfs(callers.plain(x, mayBlock));
             case Opcode.DESTROY -> 0;
             case Opcode.NOTIFY_REPLY -> NO_REPLY;
             // POLL gets this answer too: the kernel then treats files as always ready.
@@ -401,6 +402,12 @@ final class Dispatch {
 
     private int fsync(Exchange x, Call call) {
         fs.fsync(call, x.inode(), x.longAt(FsyncIn.FH), dataOnly(x));
+        return 0;
+    }
+
+    private int syncfs(Call call) {
+        call.beforeWait();
+        inspector.syncFileSystem();
         return 0;
     }
 

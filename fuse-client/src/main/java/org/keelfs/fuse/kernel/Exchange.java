@@ -213,39 +213,50 @@ final class Exchange {
 
     /** Sends a successful reply. Returns false when the kernel does not wait for it any more. */
     boolean replyOk(int bodyBytes) {
-        return send(0, bodyBytes);
+        return send(out, 0, bodyBytes);
     }
 
     boolean replyError(Errno errno) {
-        return send(-errno.number(), 0);
+        return send(out, -errno.number(), 0);
     }
 
-    private boolean send(int error, int bodyBytes) {
-        ByteBuffer bytes = out.bytes();
+    /**
+     * An action that answers the present request with EINTR. Any thread may run it, at any time.
+     */
+    Runnable abandonment() {
+        var copy = new Exchange(this, out);
+        return () -> {
+            var buffer = new NativeBuffer(BODY_AT);
+            boolean _ = copy.send(buffer, -Errno.EINTR.number(), 0);
+        };
+    }
+
+    private boolean send(NativeBuffer buffer, int error, int bodyBytes) {
+        ByteBuffer bytes = buffer.bytes();
         int header = BODY_AT - OutHeader.SIZE;
         int total = OutHeader.SIZE + bodyBytes;
         bytes.putInt(header + OutHeader.LEN, total);
         bytes.putInt(header + OutHeader.ERROR, error);
         bytes.putLong(header + OutHeader.UNIQUE, unique);
-        int result = device.write(out, header, total);
+        int result = device.write(buffer, header, total);
         if (result == 0) {
             return true;
         }
         if (result != -Errno.ENOENT.number() && result != -Errno.ENODEV.number()) {
             LOG.error("the kernel refused the reply to {} with errno {}", this, -result);
             if (error == 0) {
-                send(-Errno.EIO.number(), 0);
+                send(buffer, -Errno.EIO.number(), 0);
             }
         }
         return false;
     }
 
-    /** Whether the reply may need more than {@code room} bytes. The request alone decides. */
-    boolean mayReplyMoreThan(int room) {
+    /** Bytes that the request allows for a reply of variable length, else 0. */
+    int askedBytes() {
         return switch (opcode) {
-            case Opcode.READ, Opcode.READDIR, Opcode.READDIRPLUS -> intAt(ReadIn.BYTES) > room;
-            case Opcode.GETXATTR, Opcode.LISTXATTR -> intAt(Getxattr.BYTES) > room;
-            default -> false;
+            case Opcode.READ, Opcode.READDIR, Opcode.READDIRPLUS -> intAt(ReadIn.BYTES);
+            case Opcode.GETXATTR, Opcode.LISTXATTR -> intAt(Getxattr.BYTES);
+            default -> 0;
         };
     }
 

@@ -11,6 +11,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.keelfs.base.Errno;
 import org.keelfs.base.Plural;
 import org.keelfs.client.activity.Activity;
@@ -157,19 +158,20 @@ public final class KernelMount extends MountLife {
     }
 
     private void onReaderEnd() {
-        if (readersLeft.decrementAndGet() > 0) {
+        // The first reader ends the mount: the others may wait for silent servers.
+        if (readersLeft.getAndDecrement() < devices.size()) {
             return;
         }
         LOG.info("the mount on {} has ended", dir());
         onUnmounted();
         requests.interruptLockWaits();
+        if (!awaitIdle()) {
+            requests.interruptAll();
+        }
         boolean idle = endThreads();
         // A reply or notification in progress uses the number of the descriptor. After closing it
         // now, the number could belong to another file.
-        for (int i = 0; requests.size() > 0 && i < 100; i++) {
-            java.util.concurrent.locks.LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
-        }
-        if (idle && requests.size() == 0) {
+        if (awaitIdle() && idle) {
             devices.forEach(Device::close);
         } else {
             LOG.warn(
@@ -178,6 +180,17 @@ public final class KernelMount extends MountLife {
                     Plural.of(requests.size(), "waiting request"));
         }
         onEnd();
+    }
+
+    /** Waits for a second at most. Returns whether all readers and requests have ended. */
+    private boolean awaitIdle() {
+        for (int i = 0; i < 100; i++) {
+            if (readersLeft.get() == 0 && requests.size() == 0) {
+                return true;
+            }
+            LockSupport.parkNanos(Duration.ofMillis(10).toNanos());
+        }
+        return false;
     }
 
     /** Returns false while a notification is still in progress. */

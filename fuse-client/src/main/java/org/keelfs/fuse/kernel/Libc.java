@@ -56,6 +56,12 @@ final class Libc {
 
         int geteuid();
 
+        int memfd_create(String name, int flags);
+
+        int unshare(int flags);
+
+        int chdir(String path);
+
         String strerror(int number);
     }
 

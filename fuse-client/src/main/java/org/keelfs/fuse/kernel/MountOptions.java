@@ -24,6 +24,7 @@ import org.keelfs.model.VolumeRole;
  * @param ownDirectories directories that this process needs to run (stores, logs): a mount point
  *     may not contain them
  * @param kernelChecks the kernel checks modes and ACLs (default_permissions)
+ * @param syncfs mount as fuseblk, the only type to which Linux 7.3 sends SYNCFS
  */
 public record MountOptions(
         String source,
@@ -35,7 +36,8 @@ public record MountOptions(
         int readAheadKb,
         boolean locks,
         List<Path> ownDirectories,
-        boolean kernelChecks) {
+        boolean kernelChecks,
+        boolean syncfs) {
 
     /** Largest READ and WRITE, 1 MiB: what the kernel takes without a sysctl (256 pages). */
     public static final int WRITE_BYTES_MAX = 1 << 20;
@@ -71,7 +73,8 @@ public record MountOptions(
                 4096,
                 false,
                 List.of(),
-                true);
+                true,
+                false);
     }
 
     /**
@@ -94,7 +97,8 @@ public record MountOptions(
                 readAheadKb,
                 locks,
                 ownDirectories,
-                kernelChecks && ofHost);
+                kernelChecks && ofHost,
+                syncfs);
     }
 
     /** The flags as words, in the order of mount(8). */

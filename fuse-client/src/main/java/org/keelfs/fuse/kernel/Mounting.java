@@ -17,6 +17,11 @@ final class Mounting {
     private static final Logger LOG = LoggerFactory.getLogger(Mounting.class);
 
     private static final String TYPE = "fuse.keelfs";
+    private static final String BLOCK_TYPE = "fuseblk.keelfs";
+
+    /** MINORBITS of linux/kdev_t.h. */
+    private static final int MINOR_BITS = 20;
+
     private static final Path CONNECTIONS = Path.of("/sys/fs/fuse/connections");
     private static final Path FUSE_CONF = Path.of("/etc/fuse.conf");
     private static final int FUSERMOUNT_WAIT_S = 30;
@@ -41,6 +46,10 @@ final class Mounting {
      */
     static Device mount(Path dir, MountOptions options) {
         if (!isRoot()) {
+            if (options.syncfs()) {
+                throw new MountException(
+                        "the option syncfs needs root; `keelfs sync DIR` works without it");
+            }
             MountPoint.unmountIfDead(dir);
             return mountAsUser(dir, options);
         }
@@ -89,6 +98,15 @@ final class Mounting {
     }
 
     private static Device mountAsRoot(Path dir, MountOptions options) {
+        if (!options.syncfs()) {
+            return mountAsRoot(dir, options, TYPE);
+        }
+        try (var _ = new LoopDevice(options.source())) {
+            return mountAsRoot(dir, options, BLOCK_TYPE);
+        }
+    }
+
+    private static Device mountAsRoot(Path dir, MountOptions options, String type) {
         Device device = Device.open();
         // Without flags setuid programs and device nodes work, as on any mount by root.
         long flags = options.flags().stream().mapToLong(MountFlag::bit).reduce(0, (a, b) -> a | b);
@@ -96,7 +114,7 @@ final class Mounting {
                 "fd=%d,rootmode=40000,user_id=0,group_id=0".formatted(device.fd())
                         + (options.kernelChecks() ? ",default_permissions" : "")
                         + (options.allowOther() ? ",allow_other" : "");
-        if (Libc.CALLS.mount(options.source(), dir.toString(), TYPE, flags, data) != 0) {
+        if (Libc.CALLS.mount(options.source(), dir.toString(), type, flags, data) != 0) {
             boolean denied = Libc.isErrno(Errno.EPERM);
             String error = Libc.error();
             device.close();
@@ -207,7 +225,8 @@ final class Mounting {
         if (kilobytes <= 0 || mounted == null) {
             return;
         }
-        Path file = Path.of("/sys/class/bdi", mounted.device(), "read_ahead_kb");
+        String suffix = mounted.type().equals(BLOCK_TYPE) ? "-fuseblk" : "";
+        Path file = Path.of("/sys/class/bdi", mounted.device() + suffix, "read_ahead_kb");
         try {
             Files.writeString(file, kilobytes + "\n");
         } catch (IOException e) {
@@ -222,8 +241,12 @@ final class Mounting {
 
     /** The file of fusectl that ends the connection of a mount. Root mounts fusectl if needed. */
     static Path abortFile(MountPoint.Mounted mounted) {
-        String minor = mounted.device().substring(mounted.device().indexOf(':') + 1);
-        Path connection = CONNECTIONS.resolve(minor);
+        String[] numbers = mounted.device().split(":", 2);
+        Path connection =
+                CONNECTIONS.resolve(
+                        Long.toString(
+                                Long.parseLong(numbers[0]) << MINOR_BITS
+                                        | Long.parseLong(numbers[1])));
         if (!Files.exists(connection) && isRoot()) {
             int _ = Libc.CALLS.mount("fusectl", CONNECTIONS.toString(), "fusectl", 0, "");
         }

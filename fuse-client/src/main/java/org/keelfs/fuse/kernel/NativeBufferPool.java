@@ -2,6 +2,7 @@ package org.keelfs.fuse.kernel;
 
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** A limited number of buffers of one size. Thread-safe. Give each taken buffer back once. */
@@ -19,6 +20,16 @@ final class NativeBufferPool {
     NativeBuffer take() {
         permits.acquireUninterruptibly();
         return idleOrNew();
+    }
+
+    /** Waits for a free buffer for this many milliseconds. Returns null without one. */
+    @Nullable NativeBuffer take(long timeoutMs) {
+        try {
+            return permits.tryAcquire(timeoutMs, TimeUnit.MILLISECONDS) ? idleOrNew() : null;
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return null;
+        }
     }
 
     /** A buffer without waiting, or null when all are taken. */

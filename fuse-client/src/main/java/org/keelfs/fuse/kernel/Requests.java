@@ -20,8 +20,8 @@ import org.keelfs.model.Name;
  * error. So any signal ends only a wait for a lock. All other waits end when the process is being
  * killed. This is checked until the request is done.
  *
- * <p>For a read with O_DIRECT the kernel sends no interrupt at all: it is a background request
- * (ASYNC_DIO). So its process is looked at without one.
+ * <p>The kernel sends no interrupt for background requests, such as asynchronous I/O, nor for the
+ * FLUSH of a process that exits. So their processes are looked at without one.
  *
  * <p>A reader may see an interrupt before another reader has entered the request here. Such early
  * interrupts are remembered for a while. Request numbers are never used twice, so an old one does
@@ -31,8 +31,17 @@ final class Requests {
     /** Early interrupts to remember. More than the readers can have in progress. */
     private static final int EARLY_MAX = 256;
 
-    /** Only a direct request that waits this long is worth a look into /proc. */
-    private static final long DIRECT_LOOK_NS = 500_000_000;
+    /** Time between two looks into /proc for a request without a signal. */
+    private static final long LOOK_NS = 500_000_000;
+
+    /**
+     * A killed program gets its answer after this time, also if the call waits where no interrupt
+     * ends it.
+     */
+    private static final long ABANDON_NS = 3_000_000_000L;
+
+    /** Nobody can kill a process that exits. So it waits only this long for its last close(2). */
+    private static final long EXIT_NS = 30_000_000_000L;
 
     /**
      * One request in progress. It guards its own interrupts: none arrives after {@link
@@ -51,6 +60,11 @@ final class Requests {
         private final long sinceNs;
         private boolean done;
         private volatile boolean answered;
+        private final Runnable abandonment;
+        private volatile @Nullable Long interruptedNs;
+
+        /** Confined to the thread of {@link Requests#interruptKilled}. */
+        private long lookedNs;
 
         private Ticket(Exchange x, Thread thread) {
             this.unique = x.unique();
@@ -58,6 +72,8 @@ final class Requests {
             this.pid = x.pid();
             this.uid = x.uid();
             this.sinceNs = x.sinceNs();
+            this.lookedNs = sinceNs;
+            this.abandonment = x.abandonment();
             this.opcode = x.opcode();
             this.inode = x.inode();
             this.mayWaitForEver = opcode == Opcode.SETLKW;
@@ -89,8 +105,30 @@ final class Requests {
 
         private synchronized void interrupt() {
             if (!done) {
+                interruptedNs =
+                        interruptedNs == null ? Long.valueOf(System.nanoTime()) : interruptedNs;
                 thread.interrupt();
             }
+        }
+
+        /**
+         * Whether no program needs the answer any more, although the kernel has sent no interrupt.
+         */
+        private boolean isOrphaned(long nowNs) {
+            if (pid == 0 || nowNs - lookedNs < LOOK_NS) {
+                return false;
+            }
+            lookedNs = nowNs;
+            if (opcode == Opcode.READ && !isDirectRead) {
+                // Read-ahead outlives its program. The next reader of the page asks again.
+                return Processes.isBeingKilled(pid);
+            }
+            // A thread that has ended is no sign: another one may collect its asynchronous I/O.
+            return (isDirectRead || opcode == Opcode.WRITE || opcode == Opcode.FLUSH)
+                    && (Processes.isSurelyBeingKilled(pid)
+                            || (opcode == Opcode.FLUSH
+                                    && nowNs - sinceNs > EXIT_NS
+                                    && Processes.isExiting(pid)));
         }
 
         private synchronized void end() {
@@ -166,11 +204,18 @@ final class Requests {
     void interruptKilled() {
         long nowNs = System.nanoTime();
         for (Ticket ticket : waiting.values()) {
-            // A thread that has ended is no sign: another one may collect its asynchronous I/O.
-            if (ticket.isDirectRead
-                    && nowNs - ticket.sinceNs > DIRECT_LOOK_NS
-                    && Processes.isSurelyBeingKilled(ticket.pid)) {
+            Long interruptedNs = ticket.interruptedNs;
+            if (interruptedNs == null) {
+                if (ticket.isOrphaned(nowNs)) {
+                    ticket.interrupt();
+                }
+            } else if (nowNs - interruptedNs > ABANDON_NS
+                    && !ticket.answered
+                    && !ticket.mayWaitForEver
+                    && ticket.pid != 0) {
+                ticket.answered = true;
                 ticket.interrupt();
+                ticket.abandonment.run();
             }
         }
         for (Ticket ticket : signalled) {
@@ -202,6 +247,11 @@ final class Requests {
                 ticket.interrupt();
             }
         }
+    }
+
+    /** The mount has ended a moment ago, and nobody takes the answers. */
+    void interruptAll() {
+        waiting.values().forEach(Ticket::interrupt);
     }
 
     /**

@@ -38,6 +38,12 @@ final class Serving {
     /** Small replies in progress on virtual threads, 20 KiB each. */
     private static final int SMALL_REPLIES_MAX = 1024;
 
+    /**
+     * After this time a request gets a buffer of its own: those of the pool may all wait for silent
+     * nodes.
+     */
+    private static final long POOL_WAIT_MS = 250;
+
     private final FailureLog failures = new FailureLog();
     private final Dispatch dispatch;
     private final Requests requests;
@@ -210,16 +216,27 @@ final class Serving {
             serveLockWait(x);
             return;
         }
-        NativeBufferPool replyPool = x.mayReplyMoreThan(SMALL_REPLY) ? largeReplies : smallReplies;
-        NativeBuffer reply = replyPool.take();
+        NativeBufferPool replyPool = x.askedBytes() > SMALL_REPLY ? largeReplies : smallReplies;
+        NativeBuffer pooled = replyPool.take(POOL_WAIT_MS);
         try {
-            serveWaiting(x.withReply(reply));
+            serveWaiting(x.withReply(pooled != null ? pooled : spareReply(x)));
+        } catch (OutOfMemoryError e) {
+            LOG.error("no memory for the reply to {}; answered EINTR", x, e);
+            x.abandonment().run();
         } finally {
-            replyPool.give(reply);
+            if (pooled != null) {
+                replyPool.give(pooled);
+            }
             if (requestPool != null) {
                 requestPool.give(x.requestBuffer());
             }
         }
+    }
+
+    private static NativeBuffer spareReply(Exchange x) {
+        return new NativeBuffer(
+                Exchange.BODY_AT
+                        + Math.clamp(x.askedBytes(), SMALL_REPLY, MountOptions.WRITE_BYTES_MAX));
     }
 
     /**

@@ -49,7 +49,7 @@ final class OneMount implements AutoCloseable {
                         cache,
                         data,
                         Clock.SYSTEM,
-                        AccessRule.ALL,
+                        new VfsOptions(AccessRule.ALL, false),
                         server.threads,
                         kernel);
     }

@@ -495,6 +495,7 @@ public final class NodeTable {
         Node node = nodes.get(id);
         if (node != null) {
             replica.setName(node.row.name()).setHost(node.row.host()).setPort(node.row.port());
+            replica.setRemoved(node.row.gone());
             replica.setRackHash(NameHash.of(node.row.rack()))
                     .setHostnameHash(NameHash.of(node.row.hostname()));
         }

@@ -1,0 +1,48 @@
+package org.keelfs.cli.mount;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.concurrent.Callable;
+import org.keelfs.base.FsException;
+import org.keelfs.cli.host.MountTable;
+import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.output.ExitCode;
+import org.keelfs.client.activity.MountInspector;
+import org.keelfs.fuse.kernel.MountQuestions;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/** The command {@code keelfs sync}. */
+@Command(
+        name = "sync",
+        description = {
+            "Stores all changes of a mount, and waits for that.",
+            "sync(1) does this only on a mount with the option syncfs.",
+            "Ends with exit code 3 if changes are refused, or were lost since the last sync."
+        })
+public final class SyncCommand implements Callable<Integer> {
+    @Parameters(paramLabel = "DIR", description = "Any directory of the mount.")
+    Path directory = Path.of("");
+
+    @Override
+    public Integer call() throws IOException {
+        Path mountPoint = MountTable.mountOf(directory);
+        try {
+            var _ = MountQuestions.ask(mountPoint, MountInspector.SYNC);
+        } catch (FsException e) {
+            throw switch (e.errno()) {
+                case ENODATA, EOPNOTSUPP ->
+                        new CliException(
+                                ExitCode.FAILURE,
+                                mountPoint
+                                        + " is a bind mount of a subdirectory, or a mount of an older version");
+                default ->
+                        new CliException(
+                                ExitCode.UNSAVED,
+                                "not all changes of %s are saved (%s); the log of the mount says which"
+                                        .formatted(mountPoint, e.errno()));
+            };
+        }
+        return ExitCode.OK;
+    }
+}

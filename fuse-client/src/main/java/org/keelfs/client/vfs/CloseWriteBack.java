@@ -1,0 +1,88 @@
+package org.keelfs.client.vfs;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.keelfs.client.api.Call;
+import org.keelfs.client.inode.FileState;
+import org.keelfs.client.inode.WriteBacks;
+import org.keelfs.model.InodeId;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The write-back that close(2) causes. Thread-safe. */
+final class CloseWriteBack {
+    private static final Logger LOG = LoggerFactory.getLogger(CloseWriteBack.class);
+
+    /** The nodes of a file that takes longer may be silent. The next files do not wait for it. */
+    private static final long BATCH_MS = 1_000;
+
+    private final VfsParts parts;
+    private final WriteBacks writeBacks;
+    private final Executor blocking;
+    private final boolean waits;
+    private final Set<InodeId> due = ConcurrentHashMap.newKeySet();
+    private final AtomicBoolean running = new AtomicBoolean();
+
+    /**
+     * @param waits {@link VfsOptions#syncClose}
+     */
+    CloseWriteBack(VfsParts parts, WriteBacks writeBacks, Executor blocking, boolean waits) {
+        this.parts = parts;
+        this.writeBacks = writeBacks;
+        this.blocking = blocking;
+        this.waits = waits;
+    }
+
+    /**
+     * A writable handle is closed. A file that has lost its old contents begins its write-back, as
+     * on ext4 (auto_da_alloc in ext4(5)).
+     */
+    void onClose(Call call, InodeId inode) {
+        if (waits) {
+            call.beforeWait();
+            parts.data().flush(inode);
+            try (FileState state = parts.states().locked(call, inode)) {
+                writeBacks.sendLocked(state);
+            }
+            parts.writer().sync();
+        } else if (parts.states().ifPresent(inode) instanceof FileState state
+                && state.wasShortened
+                && parts.data().isDirty(inode)) {
+            state.wasShortened = false;
+            due.add(inode);
+            start();
+        }
+    }
+
+    /** Files that are closed during one batch share the round trips of the next. */
+    private void start() {
+        if (!due.isEmpty() && running.compareAndSet(false, true)) {
+            var _ =
+                    CompletableFuture.runAsync(this::storeDue, blocking)
+                            .orTimeout(BATCH_MS, TimeUnit.MILLISECONDS)
+                            .whenComplete(
+                                    (_, failure) -> {
+                                        if (failure != null) {
+                                            LOG.debug("Closed files are stored later", failure);
+                                        }
+                                        running.set(false);
+                                        start();
+                                    });
+        }
+    }
+
+    private void storeDue() {
+        List<InodeId> inodes = List.copyOf(due);
+        inodes.forEach(due::remove);
+        parts.writer().awaitTruncations(inodes);
+        var _ = parts.data().flushTogether(inodes).join();
+        inodes.forEach(parts.data()::flush);
+        writeBacks.sendFlushed(inodes);
+        parts.writer().drain();
+    }
+}
