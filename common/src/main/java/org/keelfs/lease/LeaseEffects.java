@@ -1,6 +1,7 @@
 package org.keelfs.lease;
 
 import java.util.List;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 
 /**
@@ -27,4 +28,27 @@ public interface LeaseEffects extends RecallEffects {
      * @param why for the log
      */
     void evict(SessionId session, String why);
+
+    /**
+     * Record durably that the session is suspended, then call {@link LeaseTable#onSuspended}. Only
+     * after {@link LeaseTable#allowSuspension}.
+     */
+    default void suspend(SessionId session, String why) {
+        evict(session, why);
+    }
+
+    /** The session of the request has to resume, and asks again then. */
+    default void interrupted(long token) {
+        refused(token);
+    }
+
+    /**
+     * Whether a session has a reason to keep its oldest recalled lease.
+     *
+     * @param progressed whether it holds WRITE, and claims progress since its last renewal
+     * @param waitedNs since the recall
+     */
+    default boolean excuses(SessionId session, InodeId inode, boolean progressed, long waitedNs) {
+        return progressed;
+    }
 }

@@ -247,7 +247,7 @@ public final class LeaseHolder {
         if (grantPending || phase == Phase.RETURN_SENT) {
             return LeaseMode.NONE;
         }
-        return phase == Phase.DOWNGRADE_SENT ? LeaseMode.READ : mode;
+        return phase == Phase.DOWNGRADE_SENT && mode != LeaseMode.NONE ? LeaseMode.READ : mode;
     }
 
     /** Whether the lease is being returned. */
@@ -296,6 +296,19 @@ public final class LeaseHolder {
         keep = LeaseMode.NONE;
         grantPending = false;
         generation = 0;
+    }
+
+    /**
+     * The lease was broken during a suspension. A return that flushes already goes on to its end:
+     * it would empty the caches of the next lease.
+     */
+    public void onBroken() {
+        if (isClosing()) {
+            mode = LeaseMode.NONE;
+            keep = LeaseMode.NONE;
+        } else {
+            onLost();
+        }
     }
 
     /** Laws that hold between any two inputs. */

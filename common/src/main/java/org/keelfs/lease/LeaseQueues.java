@@ -238,13 +238,16 @@ final class LeaseQueues {
     }
 
     void dropAll(LeaseSession session) {
-        for (HeldLease lease : List.copyOf(session.leases.values())) {
-            if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
-                certainSince = lastGeneration + 1;
-            }
-            drop(lease);
-            touch(lease.object);
+        List.copyOf(session.leases.values()).forEach(this::breakLease);
+    }
+
+    /** Ends a lease without its return. Writes under it are in doubt. */
+    private void breakLease(HeldLease lease) {
+        if (lease.mode != LeaseMode.READ && lease.object instanceof InodeId) {
+            certainSince = lastGeneration + 1;
         }
+        drop(lease);
+        touch(lease.object);
     }
 
     boolean isContended(InodeId id, long nowNs) {
@@ -258,8 +261,25 @@ final class LeaseQueues {
             requests.remove(request.token);
             dequeue(request);
             touchAll(request);
-            out.refused(request.token);
+            refuse(session, request.token, out);
         }
+    }
+
+    static void refuse(LeaseSession session, long token, LeaseEffects out) {
+        if (session.isOver()) {
+            out.refused(token);
+        } else {
+            out.interrupted(token);
+        }
+    }
+
+    /** The session is suspended. Only the leases that a request still waits for are broken. */
+    void cancelRecalls(LeaseSession session) {
+        for (HeldLease lease : session.recalled.values()) {
+            lease.recallKeep = null;
+            touch(lease.object);
+        }
+        session.recalled.clear();
     }
 
     void invariants() {
@@ -378,6 +398,10 @@ final class LeaseQueues {
     }
 
     private void grant(LeaseRequest request, long nowNs, LeaseEffects out) {
+        if (request.session.isAt(Suspension.Stage.SUSPENDED)) {
+            request.session.suspension.stage = Suspension.Stage.RESUMING;
+            request.session.wantedNs = null;
+        }
         List<LeaseState> leases = new ArrayList<>(request.needs.size());
         for (LeaseNeed need : request.needs) {
             InodeId id = need.inode();
@@ -441,8 +465,19 @@ final class LeaseQueues {
         return first;
     }
 
+    /** Whether a suspended session has a lease on the inode. */
+    boolean hasSuspendedHolder(InodeId id) {
+        return inodes.get(id) instanceof LeasedInode inode
+                && inode.holders.stream()
+                        .anyMatch(lease -> lease.session.isAt(Suspension.Stage.SUSPENDED));
+    }
+
     void recall(HeldLease lease, LeaseMode keep, long nowNs, RecallEffects out) {
         LeaseSession session = lease.session;
+        if (session.isAt(Suspension.Stage.SUSPENDED)) {
+            breakLease(lease);
+            return;
+        }
         if (session.evicting || (lease.recallKeep != null && keep.covers(lease.recallKeep))) {
             return;
         }

@@ -10,6 +10,7 @@ import org.keelfs.model.SessionId;
 /** Leases and deadlines of one session. Owned by the lease table. */
 final class LeaseSession {
     final SessionId id;
+    final Suspension suspension = new Suspension();
 
     /** The session's own term, and the margin. After this silence its mount uses no lease. */
     final long silenceNs;
@@ -29,7 +30,9 @@ final class LeaseSession {
     /** Since when other sessions need file locks of this one; null: they need none. */
     @Nullable Long wantedNs;
 
-    /** Every call is refused. The eviction follows when the last renewal has run out. */
+    /**
+     * Every call is refused. The suspension or eviction follows when the last renewal has run out.
+     */
     boolean condemned;
 
     /** The end of the session is being recorded. */
@@ -48,7 +51,21 @@ final class LeaseSession {
     }
 
     boolean isOver() {
-        return condemned || evicting;
+        return evicting || (condemned && !suspension.allowed);
+    }
+
+    /** Whether the session gets leases. */
+    boolean isActive() {
+        return isAt(Suspension.Stage.NONE);
+    }
+
+    boolean isAt(Suspension.Stage stage) {
+        return !condemned && !evicting && suspension.stage == stage;
+    }
+
+    /** Whether a record about the session is on its way. No deadline counts meanwhile. */
+    boolean isRecording() {
+        return evicting || suspension.stage == Suspension.Stage.RECORDING;
     }
 
     /**
@@ -71,6 +88,9 @@ final class LeaseSession {
     }
 
     long silenceDeadlineNs(LeaseTableConfig config) {
+        if (suspension.stage == Suspension.Stage.SUSPENDED) {
+            return Math.max(suspension.expiresNs, heardNs + config.abandonNs());
+        }
         if (condemned) {
             return heardNs + silenceNs;
         }
@@ -96,7 +116,7 @@ final class LeaseSession {
                 : recallsSentNs + config.recallRepeatNs();
     }
 
-    private long oldestRecallNs() {
+    long oldestRecallNs() {
         return recalled.values().iterator().next().recalledNs;
     }
 }

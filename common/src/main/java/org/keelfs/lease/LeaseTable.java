@@ -21,6 +21,9 @@ public final class LeaseTable {
     /** A session that renews may reclaim for this many times its term and margin. */
     private static final int RECLAIM_TERMS_MAX = 4;
 
+    /** A suspended session is evicted after 7 days. */
+    public static final long SUSPENDED_NS_MAX = 7 * 86_400_000_000_000L;
+
     /** Files that a mount flushes together on a slow line. */
     private static final int EXCUSED_RECALLS_MAX = 16;
 
@@ -97,26 +100,38 @@ public final class LeaseTable {
      *
      * @param progress number of steps that the session has made towards returning recalled leases
      * @param reclaimed whether the session has reclaimed all leases of before the restart
-     * @return false when the session is over
+     * @return false when the session is over, or is about to be suspended
      */
     public boolean onRenew(
             SessionId session, long progress, boolean reclaimed, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
-        if (s == null || s.isOver()) {
+        if (s == null || s.condemned || s.isRecording()) {
             return false;
         }
         s.heardNs = nowNs;
         s.wantedNs = null;
-        if (progress != s.progress) {
-            s.progress = progress;
+        if (isExcused(s, progress != s.progress, nowNs, out)) {
             noteProgress(s, nowNs);
         }
+        s.progress = progress;
         if (reclaimed && s.reclaiming) {
             s.reclaiming = false;
             maybeEndGrace();
             queues.settle(nowNs, out);
         }
         return true;
+    }
+
+    private static boolean isExcused(
+            LeaseSession s, boolean progressed, long nowNs, LeaseEffects out) {
+        HeldLease oldest = s.recalled.isEmpty() ? null : s.recalled.values().iterator().next();
+        return oldest != null
+                && oldest.object instanceof InodeId inode
+                && out.excuses(
+                        s.id,
+                        inode,
+                        progressed && oldest.mode == LeaseMode.WRITE,
+                        nowNs - oldest.recalledNs);
     }
 
     /**
@@ -214,13 +229,24 @@ public final class LeaseTable {
                 needs.stream().anyMatch(n -> n.kind().isCommand())
                         && needs.stream().anyMatch(n -> !n.kind().isCommand());
         Invariant.check(!mixed, "a request mixes leases and a command");
-        if (s == null || s.isOver()) {
+        enter(token, s, Suspension.Stage.NONE, needs, nowNs, out);
+    }
+
+    private void enter(
+            long token,
+            @Nullable LeaseSession s,
+            Suspension.Stage required,
+            List<LeaseNeed> needs,
+            long nowNs,
+            LeaseEffects out) {
+        if (s == null) {
             out.refused(token);
-            return;
+        } else if (!s.isAt(required)) {
+            LeaseQueues.refuse(s, token, out);
+        } else {
+            queues.enter(new LeaseRequest(token, s, needs, ++lastOrder), nowNs, out);
+            queues.settle(nowNs, out);
         }
-        LeaseRequest request = new LeaseRequest(token, s, needs, ++lastOrder);
-        queues.enter(request, nowNs, out);
-        queues.settle(nowNs, out);
     }
 
     /**
@@ -229,7 +255,7 @@ public final class LeaseTable {
      */
     public void onExpected(SessionId session, LeaseNeed need, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
-        if (s != null && !s.isOver()) {
+        if (s != null && s.isActive() && !queues.hasSuspendedHolder(need.inode())) {
             boolean _ = queues.recallFor(s, need, nowNs, out);
         }
     }
@@ -242,7 +268,7 @@ public final class LeaseTable {
     public @Nullable LeaseState onReclaim(
             SessionId session, InodeId id, LeaseMode mode, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
-        if (s == null || s.isOver() || !s.reclaiming || !queues.isGrace()) {
+        if (s == null || !s.isActive() || !s.reclaiming || !queues.isGrace()) {
             return null;
         }
         s.heardNs = nowNs;
@@ -265,7 +291,7 @@ public final class LeaseTable {
     /** Grants a lease without a recall and without waiting, or returns null. */
     public @Nullable LeaseState tryGrant(SessionId session, InodeId id, LeaseMode mode) {
         LeaseSession s = sessions.get(session);
-        return s == null || s.isOver() ? null : stateOf(queues.tryGrant(s, id, mode));
+        return s == null || !s.isActive() ? null : stateOf(queues.tryGrant(s, id, mode));
     }
 
     /**
@@ -278,7 +304,7 @@ public final class LeaseTable {
     public @Nullable LeaseState onMade(
             SessionId session, InodeId id, long nowNs, LeaseEffects out) {
         LeaseSession s = sessions.get(session);
-        if (s == null || s.isOver()) {
+        if (s == null || !s.isActive()) {
             return null;
         }
         HeldLease lease = queues.grantMade(s, id, nowNs, out);
@@ -318,7 +344,9 @@ public final class LeaseTable {
         queues.settle(nowNs, out);
     }
 
-    /** The last epoch that was drawn before the last eviction; 0 when there was none. */
+    /**
+     * The last epoch that was drawn before the last eviction or suspension; 0 when there was none.
+     */
     public long lastEviction() {
         return lastEviction;
     }
@@ -386,17 +414,17 @@ public final class LeaseTable {
     public void onTick(long nowNs, long servedNs, LeaseEffects out) {
         if (queues.isGrace()) {
             for (LeaseSession s : sessions.values()) {
-                if (s.reclaiming && !s.evicting && servedNs >= reclaimDeadlineNs(s)) {
-                    evict(s, "it did not reclaim after the metadata server's restart", out);
+                if (s.reclaiming && !s.isRecording() && servedNs >= reclaimDeadlineNs(s)) {
+                    expire(s, "it did not reclaim after the metadata server's restart", out);
                 }
             }
         }
         for (LeaseSession s : sessions.values()) {
-            if (s.evicting) {
+            if (s.isRecording()) {
                 continue;
             }
             if (servedNs >= s.silenceDeadlineNs(config)) {
-                evict(s, s.condemned ? UNRETURNED : "it is silent", out);
+                expire(s, s.condemned ? UNRETURNED : "it is silent", out);
             } else if (servedNs >= s.stallDeadlineNs(config)) {
                 // The session learns this at its next renewal. The session may use its leases
                 // until the last one ends.
@@ -417,7 +445,7 @@ public final class LeaseTable {
         }
         long next = Long.MAX_VALUE;
         for (LeaseSession s : sessions.values()) {
-            if (!s.evicting) {
+            if (!s.isRecording()) {
                 next = Math.min(next, s.reclaiming ? reclaimDeadlineNs(s) : Long.MAX_VALUE);
                 next = Math.min(next, s.silenceDeadlineNs(config));
                 next = Math.min(next, s.stallDeadlineNs(config));
@@ -464,6 +492,128 @@ public final class LeaseTable {
         queues.invariants();
     }
 
+    // ---- suspension ----
+
+    /**
+     * From now on the table suspends this session when it is silent or stuck.
+     *
+     * @param lastEpoch of its last suspension, or 0
+     */
+    public void allowSuspension(SessionId id, long lastEpoch) {
+        if (sessions.get(id) instanceof LeaseSession s && s.isActive() && !s.suspension.allowed) {
+            s.suspension.allowed = true;
+            s.suspension.epoch = lastEpoch;
+        }
+    }
+
+    /** Whether {@link #allowSuspension} was called. */
+    public boolean isResumable(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s && s.suspension.allowed;
+    }
+
+    /** Whether the session is open, and neither suspended nor about to be. */
+    public boolean isActive(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s && s.isActive();
+    }
+
+    /** Whether a conflict breaks the leases and locks of the session at once. */
+    public boolean isSuspended(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s && s.isAt(Suspension.Stage.SUSPENDED);
+    }
+
+    /** Whether the request of {@link #onBeginResume} was granted, and the session may reclaim. */
+    public boolean isResuming(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s && s.isAt(Suspension.Stage.RESUMING);
+    }
+
+    /** The epoch of the last suspension of a session, or 0. */
+    public long suspendedAt(SessionId id) {
+        return sessions.get(id) instanceof LeaseSession s ? s.suspension.epoch : 0;
+    }
+
+    /**
+     * The incarnation of the server as this session sees it. A suspension ends its earlier calls
+     * and answers, as a restart does.
+     */
+    public long incarnation(SessionId id, long ofServer) {
+        return Math.max(
+                ofServer,
+                sessions.get(id) instanceof LeaseSession s ? s.suspension.incarnation : 0);
+    }
+
+    /** Age of the oldest recall that the session has not answered, or 0. */
+    public long recalledNs(SessionId id, long nowNs) {
+        return sessions.get(id) instanceof LeaseSession s && !s.recalled.isEmpty()
+                ? nowNs - s.oldestRecallNs()
+                : 0;
+    }
+
+    /**
+     * The suspension is durable. Waiting requests break the leases in their way.
+     *
+     * @param epoch of the suspension
+     * @param incarnation a fresh epoch; 0 for a suspension of an earlier term
+     * @param ageNs how long the session has been suspended
+     */
+    public void onSuspended(
+            SessionId id, long epoch, long incarnation, long ageNs, long nowNs, LeaseEffects out) {
+        LeaseSession s = sessions.get(id);
+        if (s == null || s.evicting) {
+            return;
+        }
+        s.suspension.stage = Suspension.Stage.SUSPENDED;
+        s.suspension.epoch = epoch;
+        s.suspension.incarnation = incarnation;
+        s.suspension.expiresNs = nowNs + SUSPENDED_NS_MAX - ageNs;
+        s.condemned = false;
+        s.reclaiming = false;
+        lastEviction = lastEpoch.getAsLong();
+        queues.cancelRecalls(s);
+        maybeEndGrace();
+        queues.settle(nowNs, out);
+    }
+
+    /**
+     * A suspended session asks for all WRITE leases that it needs, as in {@link #onRequest}. It
+     * stays suspended until it gets them all at once. So it keeps nobody waiting while it waits,
+     * and no deadlock can form.
+     */
+    public void onBeginResume(
+            long token, SessionId id, List<LeaseNeed> needs, long nowNs, LeaseEffects out) {
+        enter(token, sessions.get(id), Suspension.Stage.SUSPENDED, needs, nowNs, out);
+    }
+
+    /**
+     * The driver records the resumption of a session that {@link #isResuming}, and calls {@link
+     * #onResumed}.
+     */
+    public void onReclaimsEnded(SessionId id) {
+        if (sessions.get(id) instanceof LeaseSession s) {
+            s.suspension.stage = Suspension.Stage.RECORDING;
+        }
+    }
+
+    /** The resumption is durable. */
+    public void onResumed(SessionId id, long nowNs) {
+        if (sessions.get(id) instanceof LeaseSession s) {
+            s.suspension.stage = Suspension.Stage.NONE;
+            s.heardNs = nowNs;
+            s.progressNs = nowNs;
+        }
+    }
+
+    private void expire(LeaseSession session, String why, LeaseEffects out) {
+        if (session.isAt(Suspension.Stage.SUSPENDED)) {
+            evict(session, "it was suspended for 7 days", out);
+        } else if (session.suspension.allowed) {
+            session.suspension.stage = Suspension.Stage.RECORDING;
+            out.suspend(session.id, why);
+            queues.refuseAll(session, out);
+        } else {
+            evict(session, why, out);
+        }
+    }
+
     // ---- ending ----
 
     private void evict(LeaseSession session, String why, LeaseEffects out) {
@@ -477,6 +627,7 @@ public final class LeaseTable {
         if (session == null) {
             return;
         }
+        session.evicting = true;
         queues.refuseAll(session, out);
         queues.dropAll(session);
         maybeEndGrace();

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,9 @@ public final class LockTable {
         /** Inodes whose locks are delegated to the session, the oldest delegation first. */
         final LinkedHashSet<InodeId> delegated = new LinkedHashSet<>();
 
+        /** Inodes whose locks the session has not reclaimed since its suspension. */
+        final Set<InodeId> unclaimed = new LinkedHashSet<>();
+
         long floor;
     }
 
@@ -94,7 +98,7 @@ public final class LockTable {
     public LockAnswer onRequest(
             SessionId session, long sequence, InodeId id, LockOp op, long nowNs, LockEffects out) {
         if (op instanceof LockOp.Reclaim) {
-            if (!leases.isReclaiming(session)) {
+            if (!leases.isReclaiming(session) && !leases.isResuming(session)) {
                 return LockAnswer.of(Status.LOST);
             }
         } else if (leases.isGrace()) {
@@ -180,6 +184,10 @@ public final class LockTable {
 
     private LockAnswer answer(
             SessionId session, InodeId id, Inode inode, LockOp op, long nowNs, LockEffects out) {
+        if (op instanceof LockOp.Reclaim reclaim && leases.isResuming(session)) {
+            return resume(session, id, inode, reclaim, nowNs, out);
+        }
+        breakSuspended(id, inode, op, nowNs, out);
         SessionId holder = delegatedTo(id);
         if (holder != null && !holder.equals(session)) {
             inode.askers.add(session);
@@ -315,6 +323,96 @@ public final class LockTable {
         }
         return LockAnswer.of(Status.DONE);
     }
+
+    // ---- suspension ----
+
+    /**
+     * Ends the delegation or the locks of suspended sessions that stand in the way of a request.
+     */
+    private void breakSuspended(InodeId id, Inode inode, LockOp op, long nowNs, LockEffects out) {
+        Set<SessionId> blockers = new LinkedHashSet<>();
+        if (delegatedTo(id) instanceof SessionId holder) {
+            blockers.add(holder);
+        } else if (op instanceof LockOp.Lock lock) {
+            waits.locks(id).forEachBlocker(lock.range(), owner -> blockers.add(owner.session()));
+        }
+        blockers.stream()
+                .filter(leases::isSuspended)
+                .forEach(blocker -> release(blocker, id, inode, nowNs, out));
+    }
+
+    private void release(SessionId session, InodeId id, Inode inode, long nowNs, LockEffects out) {
+        endDelegation(session, id, inode, nowNs, out);
+        waits.removeSession(id, session, out);
+    }
+
+    private void endDelegation(
+            SessionId session, InodeId id, Inode inode, long nowNs, LockEffects out) {
+        if (session.equals(delegatedTo(id))) {
+            leases.onLocksReturned(id, nowNs);
+            wakeAskers(id, inode, out);
+        }
+    }
+
+    /**
+     * The lease table has suspended the session. Its waits end, and its saved answers count no
+     * more. Others ask again: only a request, which stamps its inode, breaks a lock.
+     */
+    public void onSuspended(SessionId session, LockEffects out) {
+        Session s = session(session);
+        s.delegated.clear();
+        s.unclaimed.addAll(s.inodes);
+        for (InodeId id : s.inodes) {
+            Inode inode = Objects.requireNonNull(inodes.get(id));
+            inode.answered.computeIfPresent(
+                    session, (_, last) -> new Answered(last.sequence, LockAnswer.of(Status.STALE)));
+            inode.askers.remove(session);
+            wakeAskers(id, inode, out);
+            for (LockWaits.Wait wait : waits.on(id)) {
+                if (wait.owner().session().equals(session)) {
+                    waits.leave(wait);
+                } else {
+                    out.askAgain(wait.owner().session(), id);
+                }
+            }
+        }
+    }
+
+    /**
+     * The reclaim replaces what the table has of the session, because the mount may have missed
+     * answers. The driver has checked the stamp, unless the session is among the {@link #holders}.
+     */
+    private LockAnswer resume(
+            SessionId session,
+            InodeId id,
+            Inode inode,
+            LockOp.Reclaim reclaim,
+            long nowNs,
+            LockEffects out) {
+        endDelegation(session, id, inode, nowNs, out);
+        if (delegatedTo(id) != null) {
+            return LockAnswer.of(Status.LOST);
+        }
+        InodeLocks locks = waits.locks(id);
+        locks.held(session).forEach(locks::remove);
+        session(session).unclaimed.remove(id);
+        LockAnswer answer = reclaim(session, id, reclaim);
+        waits.settle(id, out);
+        return answer;
+    }
+
+    /** The session has resumed. It loses what it has not reclaimed. */
+    public void onResumed(SessionId session, long nowNs, LockEffects out) {
+        Session s = session(session);
+        for (InodeId id : s.unclaimed) {
+            if (inodes.get(id) instanceof Inode inode) {
+                release(session, id, inode, nowNs, out);
+            }
+        }
+        s.unclaimed.clear();
+    }
+
+    // ---- ending ----
 
     /** The lease table has ended the session. Its locks go to the waiting requests. */
     public void onSessionEnd(SessionId session, LockEffects out) {

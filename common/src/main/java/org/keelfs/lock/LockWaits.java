@@ -82,6 +82,11 @@ final class LockWaits {
         return null;
     }
 
+    /** All waits for locks of this inode. */
+    List<Wait> on(InodeId inode) {
+        return locks(inode).waits().keySet().stream().map(this::byToken).toList();
+    }
+
     private Wait byToken(long token) {
         Wait wait = waits.get(token);
         Invariant.check(wait != null, "an unknown wait");

@@ -41,5 +41,12 @@ public enum Counter {
     /** The last chunk id that the restored database had drawn; 0: there was no restore. */
     RESTORED_CHUNK,
     /** Snapshots of all volumes, also those that are being deleted. */
-    SNAPSHOTS
+    SNAPSHOTS,
+    /** The format of the rows ({@link MetadataFormat}); 0: that of release 0.1.0. */
+    FORMAT,
+    /**
+     * The epoch of the newest suspension, while any session is suspended; else 0 ({@link
+     * Suspensions}).
+     */
+    SUSPENDED_AT
 }

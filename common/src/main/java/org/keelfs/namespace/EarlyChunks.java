@@ -56,6 +56,17 @@ public final class EarlyChunks {
         }
     }
 
+    /** The session will never create this inode. Its number is used up, and its early chunks go. */
+    public static void abandon(NamespaceTables tables, SessionId session, InodeId inode) {
+        if (tables.session(session) instanceof SessionRow row
+                && row.pool().contains(inode.value())) {
+            tables.putSession(row.withPool(row.pool().after(inode.value())));
+            if (tables.isPinned(inode, session)) {
+                Orphans.release(tables, inode, session);
+            }
+        }
+    }
+
     /**
      * Removes the first chunk of a file, which a session has got in advance and has not used. Does
      * nothing after the chunk's first epoch: only a later epoch can have another writer, or a

@@ -18,6 +18,7 @@ public final class Evicted {
     /** Evicts a session that is on record as open. */
     public static void evict(Tables tables, SessionRow row) {
         tables.putSession(row.withState(SessionRow.State.EVICTED));
+        Suspensions.onEnded(tables, row);
         int evicted = 0;
         SessionRow oldest = null;
         for (SessionRow other : tables.sessions()) {
@@ -34,14 +35,20 @@ public final class Evicted {
         }
     }
 
-    /** Whether any session was ever evicted. */
+    /** Whether any session was ever evicted or suspended. */
     public static boolean isAny(Tables tables) {
         return tables.counter(Counter.EVICTED_FLOOR) > 0
                 || tables.sessions().stream()
-                        .anyMatch(row -> row.state() == SessionRow.State.EVICTED);
+                        .anyMatch(
+                                row ->
+                                        row.state() == SessionRow.State.EVICTED
+                                                || row.suspension().epoch() != 0);
     }
 
-    /** Whether an evicted session could still reach a chunk. */
+    /**
+     * Whether an evicted session could still reach a chunk. The epochs before a suspension count as
+     * those of an evicted session, also after it has resumed.
+     */
     public static boolean couldReach(NamespaceTables tables, ChunkRow chunk) {
         if (chunk.isShared()) {
             return true; // The row does not name the sessions of this epoch.
@@ -52,6 +59,7 @@ public final class Evicted {
         SessionRow writer = tables.session(new SessionId(chunk.lastWriter()));
         return writer == null
                 ? chunk.lastWriter() <= tables.counter(Counter.EVICTED_FLOOR)
-                : writer.state() == SessionRow.State.EVICTED;
+                : writer.state() == SessionRow.State.EVICTED
+                        || chunk.epoch() < writer.suspension().epoch();
     }
 }

@@ -19,6 +19,7 @@ public final class InodeEdit {
     int xattrBits;
     int xattrBytes;
     boolean linkable;
+    private long touchedAt;
 
     private InodeEdit(InodeRow row) {
         before = row;
@@ -29,6 +30,7 @@ public final class InodeEdit {
         xattrBits = row.xattrBits();
         xattrBytes = row.xattrBytes();
         linkable = row.linkable();
+        touchedAt = row.touchedAt();
     }
 
     /** Starts from this row. */
@@ -67,6 +69,12 @@ public final class InodeEdit {
         return this;
     }
 
+    /** See {@link Suspensions}. */
+    InodeEdit stamp(NamespaceTables tables) {
+        touchedAt = Math.max(touchedAt, tables.counter(Counter.SUSPENDED_AT));
+        return this;
+    }
+
     /** Sets the permission bits. */
     InodeEdit mode(int bits) {
         attributes = attributes.withRights(bits, attributes.uid(), attributes.gid());
@@ -85,7 +93,7 @@ public final class InodeEdit {
 
     /** Stores the row with the next version and returns it. */
     public InodeRow put(NamespaceTables tables) {
-        InodeRow row = build(before.attributes().version() + 1);
+        InodeRow row = stamp(tables).build(before.attributes().version() + 1);
         tables.putInode(row);
         return row;
     }
@@ -110,6 +118,7 @@ public final class InodeEdit {
                 xattrBits,
                 xattrBytes,
                 before.target(),
-                linkable);
+                linkable,
+                touchedAt);
     }
 }

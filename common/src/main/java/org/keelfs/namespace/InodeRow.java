@@ -18,6 +18,8 @@ import org.keelfs.model.InodeId;
  * @param target of a symlink; else empty. Not to be changed
  * @param linkable made by O_TMPFILE and never linked: link(2) may give it a name although its link
  *     count is 0
+ * @param touchedAt the newest suspension during which it was changed or locked ({@link
+ *     Suspensions})
  */
 public record InodeRow(
         Attributes attributes,
@@ -28,7 +30,8 @@ public record InodeRow(
         int xattrBits,
         int xattrBytes,
         byte[] target,
-        boolean linkable) {
+        boolean linkable,
+        long touchedAt) {
     /** Bit for system.posix_acl_access. */
     public static final int ACCESS_ACL = 1;
 
@@ -40,6 +43,30 @@ public record InodeRow(
 
     /** Target of all inodes that are no symlinks. */
     public static final byte[] NO_TARGET = {};
+
+    /** An inode that no suspension concerns. */
+    public InodeRow(
+            Attributes attributes,
+            int volume,
+            InodeId parent,
+            long nextPosition,
+            long trimBound,
+            int xattrBits,
+            int xattrBytes,
+            byte[] target,
+            boolean linkable) {
+        this(
+                attributes,
+                volume,
+                parent,
+                nextPosition,
+                trimBound,
+                xattrBits,
+                xattrBytes,
+                target,
+                linkable,
+                0);
+    }
 
     public InodeId id() {
         return attributes.inode();

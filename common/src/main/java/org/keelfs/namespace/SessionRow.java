@@ -29,7 +29,20 @@ public record SessionRow(
         long acknowledgedSequence,
         InodePool pool,
         int leaseTermMs,
-        SessionRights rights) {
+        SessionRights rights,
+        LastSuspension suspension) {
+    /**
+     * The last suspension of a session.
+     *
+     * @param allowed whether its client can resume. Others are evicted
+     * @param epoch above all epochs that the session had before; 0: it was never suspended
+     * @param sinceMs milliseconds since 1970; 0: it is not suspended now
+     */
+    public record LastSuspension(boolean allowed, long epoch, long sinceMs) {
+        /** Of a new session. */
+        public static final LastSuspension NONE = new LastSuspension(false, 0, 0);
+    }
+
     /** State of a session. It only moves forward. */
     public enum State {
         /** The session may submit commands and hold leases. */
@@ -52,7 +65,8 @@ public record SessionRow(
                 0,
                 pool,
                 0,
-                SessionRights.ROOT);
+                SessionRights.ROOT,
+                LastSuspension.NONE);
     }
 
     public SessionRow withState(State newState) {
@@ -67,6 +81,26 @@ public record SessionRow(
         return with(state, answeredSequence, acknowledgedSequence, newPool);
     }
 
+    /** Whether the session is open, but has to resume before it does anything. */
+    public boolean isSuspended() {
+        return state == State.OPEN && suspension.sinceMs() != 0;
+    }
+
+    SessionRow withSuspension(long epoch, long sinceMs) {
+        return new SessionRow(
+                id,
+                mountId,
+                volume,
+                state,
+                certificate,
+                answeredSequence,
+                acknowledgedSequence,
+                pool,
+                leaseTermMs,
+                rights,
+                new LastSuspension(true, epoch, sinceMs));
+    }
+
     private SessionRow with(State newState, long answered, long acknowledged, InodePool newPool) {
         return new SessionRow(
                 id,
@@ -78,6 +112,7 @@ public record SessionRow(
                 acknowledged,
                 newPool,
                 leaseTermMs,
-                rights);
+                rights,
+                suspension);
     }
 }

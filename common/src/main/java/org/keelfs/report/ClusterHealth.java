@@ -215,6 +215,9 @@ public record ClusterHealth(StatusReply status) {
         addSpace(all);
         all.addAll(SnapshotReport.problems(status));
         for (MountStatus mount : status.getMountsList()) {
+            if (mount.getSuspended()) {
+                continue; // Its last report is old.
+            }
             String name = "mount " + mount.getHost() + ":" + mount.getDirectory();
             addClock(all, name, name, mount.getClockAheadMs());
             addCertificate(all, name, name, mount.getCertificateUntilMs());

@@ -172,6 +172,8 @@ public record ClusterReport(
      * @param relayedBytes sent through relays since the start of the mount
      * @param rack the setting; empty: that of a node on its host
      * @param operations by kind: read, write, fsync, metadata
+     * @param conflicts files of which it has lately lost unsaved changes or locks
+     * @param conflictPaths the last of these
      */
     public record MountSummary(
             String mount,
@@ -185,7 +187,11 @@ public record ClusterReport(
             long relayedBytes,
             String rack,
             Map<String, Operations> operations,
-            List<Waiting> waits) {}
+            List<Waiting> waits,
+            long session,
+            boolean suspended,
+            int conflicts,
+            List<String> conflictPaths) {}
 
     /**
      * Of the last seconds.
@@ -221,7 +227,11 @@ public record ClusterReport(
                                                 wait.getOperation(),
                                                 wait.getWaitedMs() / 1e3,
                                                 wait.getWaitsFor()))
-                        .toList());
+                        .toList(),
+                mount.getSession(),
+                mount.getSuspended(),
+                mount.getConflicts().getCount(),
+                List.copyOf(mount.getConflicts().getPathsList()));
     }
 
     /** Operations by kind. */

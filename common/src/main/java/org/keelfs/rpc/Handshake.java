@@ -33,7 +33,7 @@ import org.keelfs.wire.proto.RpcProto.RpcHeader;
  */
 final class Handshake extends ChannelInboundHandlerAdapter {
     /** Version of the protocol. A release that changes a message or a call raises this number. */
-    static final int VERSION = 12;
+    static final int VERSION = 13;
 
     /**
      * The oldest version that this build works with: that of the release before, if there is one.

@@ -27,6 +27,12 @@ public enum RpcMethod {
     ACQUIRE_LEASES(114),
     /** ReclaimLeasesRequest, ReclaimLeasesReply. */
     RECLAIM_LEASES(115),
+    /** ResumeRequest, ResumeReply. Waits for recalls. */
+    BEGIN_RESUME(116),
+    /** ResumeRequest, ResumeReply. */
+    RESUME(117),
+    /** Admin: EvictSessionRequest, EvictSessionReply. */
+    EVICT_SESSION(118),
     /** ReturnLeaseRequest, ReturnLeaseReply. */
     RETURN_LEASE(10),
     /** ReturnLeasesRequest, ReturnLeasesReply. */

@@ -67,6 +67,7 @@ final class RowMessages {
                 .setXattrBytes(row.xattrBytes())
                 .setTarget(ByteString.copyFrom(row.target()))
                 .setLinkable(row.linkable())
+                .setTouchedAt(row.touchedAt())
                 .build()
                 .toByteArray();
     }
@@ -99,7 +100,8 @@ final class RowMessages {
                 in.getXattrBits(),
                 in.getXattrBytes(),
                 in.getTarget().toByteArray(),
-                in.getLinkable());
+                in.getLinkable(),
+                in.getTouchedAt());
     }
 
     private static FileType type(int direntType) {
@@ -269,6 +271,9 @@ final class RowMessages {
                 .setAnsweredSequence(row.answeredSequence())
                 .setAcknowledgedSequence(row.acknowledgedSequence())
                 .setLeaseTermMs(row.leaseTermMs())
+                .setResumable(row.suspension().allowed())
+                .setSuspendedAt(row.suspension().epoch())
+                .setSuspendedSinceMs(row.suspension().sinceMs())
                 .setRights(message(row.rights()))
                 .setPool(
                         Rows.Session.InodePool.newBuilder()
@@ -300,7 +305,9 @@ final class RowMessages {
                 in.getAcknowledgedSequence(),
                 new InodePool(pool.getNext(), pool.getEnd(), pool.getSpare(), pool.getSpareEnd()),
                 in.getLeaseTermMs(),
-                rights(in.getRights()));
+                rights(in.getRights()),
+                new SessionRow.LastSuspension(
+                        in.getResumable(), in.getSuspendedAt(), in.getSuspendedSinceMs()));
     }
 
     static Rows.Rights message(SessionRights rights) {

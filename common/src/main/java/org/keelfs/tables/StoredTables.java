@@ -1,6 +1,7 @@
 package org.keelfs.tables;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -62,6 +63,12 @@ public final class StoredTables implements Tables {
     /** Empty tables in memory, for tests and the simulator. */
     public static StoredTables inMemory() {
         return new StoredTables(new MemoryKeys());
+    }
+
+    /** Whether this is the key of {@link Counter#FORMAT}. */
+    public static boolean isFormatKey(Family family, byte[] key) {
+        return family == Family.CLUSTER
+                && Arrays.equals(key, Keys.counter(Counter.FORMAT.ordinal()));
     }
 
     @Override

@@ -25,6 +25,9 @@ public final class MessageLimits {
      */
     public static final int HAND_OVERS_MAX = 16_384;
 
+    /** Inodes of one BEGIN_RESUME: twice the commands of a full queue. */
+    public static final int RESUMED_MAX = 32_768;
+
     /** Leases of one RECLAIM_LEASES; 13 bytes each. */
     public static final int RECLAIMS_MAX = 4_096;
 

@@ -8,6 +8,7 @@ import org.keelfs.cli.admin.HealCommand;
 import org.keelfs.cli.admin.MetadataServersCommand;
 import org.keelfs.cli.admin.PkiCommand;
 import org.keelfs.cli.admin.QuotaCommand;
+import org.keelfs.cli.admin.SessionCommand;
 import org.keelfs.cli.admin.StatusCommand;
 import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.cluster.ClusterCommand;
@@ -92,6 +93,7 @@ import picocli.CommandLine.Command;
             CoordCommand.class,
             MetadataServersCommand.class,
             HealCommand.class,
+            SessionCommand.class,
             FsckCommand.class,
             AuditLogCommand.class,
             BenchCommand.class,

@@ -20,6 +20,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.PackRow;
 import org.keelfs.namespace.PackedChunkRow;
 import org.keelfs.namespace.Packs;
+import org.keelfs.namespace.Suspensions;
 import org.keelfs.namespace.Tables;
 import org.keelfs.register.WholeChunk;
 
@@ -184,7 +185,7 @@ public sealed interface ChunkChange {
             tables.putChunk(row);
             InodeRow file = tables.inode(inode);
             if (file != null) {
-                raiseTrimBound(tables, file, index);
+                raiseTrimBound(tables, Suspensions.stamp(tables, file), index);
             }
             return row;
         }
@@ -422,7 +423,9 @@ public sealed interface ChunkChange {
      */
     private static void beforeWrites(Tables tables, InodeRow file, ChunkRow chunk) {
         raiseTrimBound(
-                tables, chunk.isShared() ? InodeEdit.of(file).put(tables) : file, chunk.index());
+                tables,
+                chunk.isShared() ? InodeEdit.of(file).put(tables) : Suspensions.stamp(tables, file),
+                chunk.index());
     }
 
     /** The writer may store bytes up to the end of the chunk before it tells a size. */

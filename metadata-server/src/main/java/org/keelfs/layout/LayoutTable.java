@@ -181,6 +181,9 @@ public final class LayoutTable<R extends ChunkRequest> {
             Tables tables,
             QuotaSearch quotas,
             long nowNs) {
+        if (leases.isOpen(request.session) && !leases.isActive(request.session)) {
+            return ChunkAnswer.refused(Errno.EAGAIN); // It was suspended while the request waited.
+        }
         ChunkWant want = request.wants.get(i);
         InodeRow inode = tables.inode(want.inode());
         boolean reachable =
@@ -230,6 +233,9 @@ public final class LayoutTable<R extends ChunkRequest> {
                 packed == null
                         ? rules.decide(row, ask, sealing, sealerLives, nowNs)
                         : rules.decidePacked(ask);
+        if (decision == LayoutDecision.GO_ON && isFromBeforeSuspension(request, row)) {
+            decision = LayoutDecision.FRESH;
+        }
         if (inFile && decision.makesChunk() && !ask.isOnlyReference(row)) {
             QuotaBound.requireChunk(
                     tables,
@@ -259,6 +265,13 @@ public final class LayoutTable<R extends ChunkRequest> {
                         positionOf(ask.want()), packed.id(), epoch, writer(null, ask), replicas),
                 null,
                 null);
+    }
+
+    /** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
+    private boolean isFromBeforeSuspension(R request, @Nullable ChunkRow row) {
+        return row != null
+                && row.lastWriter() == request.session.value()
+                && row.epoch() < leases.suspendedAt(request.session);
     }
 
     /** The want of a session, as far as its rights go. Throws if they forbid it. */
@@ -375,7 +388,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         if (sealing.sealer().equals(SERVER)) {
             return true;
         }
-        return leases.isOpen(sealing.sealer())
+        return leases.isActive(sealing.sealer())
                 && (row.isShared()
                         || leases.held(sealing.sealer(), sealing.inode()).mode() != LeaseMode.NONE);
     }
@@ -533,6 +546,7 @@ public final class LayoutTable<R extends ChunkRequest> {
      */
     public boolean mayWrite(SessionId session) {
         return leases.isOpen(session)
+                && !leases.isSuspended(session)
                 && (writers.contains(session) || !leases.writable(session, 1).isEmpty());
     }
 

@@ -14,6 +14,7 @@ import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.raft.MemberChanges;
 import org.keelfs.metadata.raft.RaftMember;
 import org.keelfs.metadata.raft.RatisLog;
+import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.process.LastLogError;
 import org.keelfs.rpc.RpcHandler;
 import org.keelfs.rpc.RpcMethod;
@@ -261,6 +262,8 @@ final class Leadership implements MetadataGroup, RpcHandler, AutoCloseable {
                 MemberStatus.newBuilder()
                         .setMember(self())
                         .setLeader(membership == null)
+                        // A member does not know its peers before Raft has started.
+                        .setFormat(membership == null ? MetadataFormat.NEWEST : 0)
                         .setDiskFull(parts.disk().isFull())
                         .setSyncMs(disk.syncMs())
                         .setLastErrorMs(LastLogError.timeMs())

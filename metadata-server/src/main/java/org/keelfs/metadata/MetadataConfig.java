@@ -71,14 +71,14 @@ public record MetadataConfig(
                 int renewMs,
         @Setting(
                         doc =
-                                "Time after which a mount that renews but keeps a recalled lease is evicted",
+                                "Time after which a mount that renews but keeps a recalled lease is suspended",
                         value = "30s",
                         min = 1,
                         max = 86_400_000)
                 int recallStallMs,
         @Setting(
                         doc =
-                                "Time after which a silent mount is evicted although it blocks no other mount",
+                                "Time after which a silent mount is suspended although it blocks no other mount",
                         value = "10m",
                         min = 1,
                         max = 86_400_000)

@@ -25,6 +25,7 @@ import org.keelfs.metadata.audit.AuditLog;
 import org.keelfs.metadata.audit.AuditService;
 import org.keelfs.metadata.audit.AuditedCalls;
 import org.keelfs.metadata.command.PutNodeCommand;
+import org.keelfs.metadata.command.RaiseFormatCommand;
 import org.keelfs.metadata.command.ReserveEpochsCommand;
 import org.keelfs.metadata.fsck.Fsck;
 import org.keelfs.metadata.fsck.ReplicaQuery;
@@ -63,6 +64,7 @@ import org.keelfs.metadata.service.PackService;
 import org.keelfs.metadata.service.QuotaLists;
 import org.keelfs.metadata.service.QuotaService;
 import org.keelfs.metadata.service.ReadService;
+import org.keelfs.metadata.service.ResumeService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
 import org.keelfs.metadata.service.SessionGate;
@@ -252,10 +254,10 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(base.keys(), clock, config.capabilityMs());
         var lockTable = new LockTable(LockTableConfig.forHeap(smallestHeap()), table);
-        var locks = new LockDriver(lockTable, sessions, clock, incarnation);
+        var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         var missedWrites = missedWrites(context, table, lockTable, nodes);
-        var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
+        var ends = new SessionEnds(context, epochs, nodes, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
         NodeLinks links = links(nodes);
@@ -268,7 +270,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
         var submits =
                 new SubmitService(context, gate, leases, epochs, fencer, ends, disk, incarnation);
         recoverSessions(log, sessions, leases);
-        startTicks(base, () -> tickLeases(table, leases), locks::tick);
+        startTicks(base, () -> tickLeases(table, leases), locks::tick, formatSwitch(log));
         IssuedCertificates issued = authority.issued(context);
         var certificates = certificates(context, sessions, leases, issued);
         PeopleService people = people(context, sessions, leases, certificates);
@@ -289,18 +291,18 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
                 new ClusterService(
                         context, nodes, healer, status, group, waits, sessions, healingRate());
         var terms = new SessionService.Terms(config.leaseTermMs(), config.renewMs(), incarnation);
-        var sessionService =
-                new SessionService(context, sessions, terms, ends, leases, layouts, disk);
+        var opens = new SessionService(context, sessions, terms, ends, leases, layouts, disk);
         var reads = new ReadService(log, leases, neighbours, gate);
-        var maker = new SnapshotMaker(context, sessions, table, layouts);
+        var maker = new SnapshotMaker(context, sessions, table, layouts, epochs, fencer);
         RpcRoutes routes = longReads(base, context, submits.watches(), maker, marks);
-        new MountService(log, gate, sessionService, reads, submits, layouts, locks, cluster::statfs)
+        var resumes = new ResumeService(context, gate, opens, leases, locks);
+        new MountService(log, gate, opens, reads, submits, layouts, locks, resumes, cluster::statfs)
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);
         startTicks(base, missedWrites::record, arrival::tick);
-        new QuotaService(context, gate, sessionService, sessions).addTo(routes);
-        new PackService(gate, sessionService, packing).addTo(routes);
+        new QuotaService(context, gate, opens, sessions).addTo(routes);
+        new PackService(gate, opens, packing).addTo(routes);
         new NodeOrders(context, nodes, census, probes, healer).addTo(routes);
         Stream.<Consumer<RpcRoutes>>of(
                         cluster::addTo, fsck::addTo, certificates::addTo, people::addTo)
@@ -497,6 +499,13 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private void tickLeases(LeaseTable table, LeaseDriver leases) {
         table.setLeasesMax(leasesMax());
         leases.tick(group.callDelayNs());
+    }
+
+    /** Tries once before the first call, and returns the tick that tries again. */
+    private Runnable formatSwitch(MetadataLog log) {
+        Runnable attempt = () -> RaiseFormatCommand.submitIfDue(log, group);
+        execute(attempt);
+        return attempt;
     }
 
     private long leasesMax() {

@@ -3,6 +3,7 @@ package org.keelfs.replication;
 import java.util.ArrayList;
 import java.util.List;
 import org.keelfs.base.Invariant;
+import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.tables.proto.Rows.LogEntry;
 import org.keelfs.tables.proto.Rows.RowChange;
 
@@ -56,9 +57,10 @@ public final class Applier {
                 "the database is at record %d, but the log goes on behind record %d",
                 position,
                 entry.getPrevious());
-        // A later release marks rows that this one would misread with a new field of the entry.
+        // A later release marks rows that this one would misread with a higher format.
         Invariant.check(
-                entry.getUnknownFields().asMap().isEmpty(),
+                entry.getUnknownFields().asMap().isEmpty()
+                        && entry.getFormat() <= MetadataFormat.NEWEST,
                 "record %d of the log needs a newer release of Keelfs: upgrade this host",
                 entry.getPosition());
         gathered.addAll(entry.getRowsList());

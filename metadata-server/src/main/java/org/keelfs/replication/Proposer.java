@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.namespace.Counter;
 import org.keelfs.namespace.Tables;
 import org.keelfs.tables.Family;
 import org.keelfs.tables.KeySpace;
@@ -206,9 +207,11 @@ public final class Proposer {
                     }
                     rows.add(row.build());
                 });
+        int format = (int) new StoredTables(view).counter(Counter.FORMAT);
         var parts = new ArrayDeque<LogEntry>();
         for (int next = 0; next < rows.size(); ) {
-            var part = entry(layer.previous, layer.position).setPart(parts.size());
+            var part =
+                    entry(layer.previous, layer.position).setPart(parts.size()).setFormat(format);
             for (int bytes = 0; next < rows.size() && bytes < ENTRY_BYTES; next++) {
                 part.addRows(rows.get(next));
                 bytes += rows.get(next).getSerializedSize();

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
@@ -44,6 +45,8 @@ import org.keelfs.wire.proto.MetadataProto.DashboardReply;
 import org.keelfs.wire.proto.MetadataProto.DashboardRequest;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseReply;
 import org.keelfs.wire.proto.MetadataProto.DiagnoseRequest;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionReply;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.FindLeaderReply;
 import org.keelfs.wire.proto.MetadataProto.FsckReply;
 import org.keelfs.wire.proto.MetadataProto.FsckRequest;
@@ -252,6 +255,13 @@ public final class AdminConnection implements AutoCloseable {
         call(RpcMethod.HEAL, request, HealReply.parser());
     }
 
+    EvictSessionReply evictSession(long session) throws InterruptedException {
+        return call(
+                RpcMethod.EVICT_SESSION,
+                EvictSessionRequest.newBuilder().setSession(session).build(),
+                EvictSessionReply.parser());
+    }
+
     public InviteReply invite(InviteRequest request) throws InterruptedException {
         var reply = call(RpcMethod.INVITE, request, InviteReply.parser());
         check(reply.getErrno(), reply.getMessage());
@@ -427,7 +437,9 @@ public final class AdminConnection implements AutoCloseable {
     private <M extends MessageLite> M call(
             RpcMethod method, MessageLite body, long timeoutMs, Parser<M> parser)
             throws InterruptedException {
-        long busyUntilNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+        // A snapshot waits for the suspension of a silent mount.
+        long busyMs = method == RpcMethod.SNAPSHOT ? Deadlines.ATTEMPT_MAX_MS : CALL_TIMEOUT_MS;
+        long busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
         int broken = 0;
         while (true) {
             try {
@@ -435,7 +447,7 @@ public final class AdminConnection implements AutoCloseable {
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.UNREACHABLE && broken < repeatsMax()) {
                     broken++;
-                    busyUntilNs = System.nanoTime() + CALL_TIMEOUT_MS * 1_000_000;
+                    busyUntilNs = System.nanoTime() + busyMs * 1_000_000;
                 } else if (e.status() != RpcStatus.BUSY || System.nanoTime() - busyUntilNs > 0) {
                     throw e;
                 }

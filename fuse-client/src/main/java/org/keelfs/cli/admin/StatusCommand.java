@@ -11,6 +11,7 @@ import org.keelfs.report.ClusterHealth;
 import org.keelfs.report.ClusterReport;
 import org.keelfs.report.PackReport;
 import org.keelfs.report.QuotaReport;
+import org.keelfs.report.SessionReport;
 import org.keelfs.report.SnapshotReport;
 import org.keelfs.report.Units;
 import org.keelfs.wire.MessageLimits;
@@ -112,6 +113,7 @@ public final class StatusCommand implements Callable<Integer> {
             System.out.println(PackReport.of(status).line());
         }
         SnapshotReport.lines(status).forEach(System.out::println);
+        SessionReport.lines(status).forEach(System.out::println);
 
         System.out.printf(
                 "mounts %d, inodes %d, chunks %d, deleted chunks waiting %d%s, leases %d%n",

@@ -191,7 +191,8 @@ final class KernelDisk {
     }
 
     private void removeFiles() throws IOException {
-        for (Path path : List.of(link, connectedBy, socket, MarkedDevice.markerOf(socket), log, directory)) {
+        for (Path path :
+                List.of(link, connectedBy, socket, MarkedDevice.markerOf(socket), log, directory)) {
             Files.deleteIfExists(path);
         }
     }

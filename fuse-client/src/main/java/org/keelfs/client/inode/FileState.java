@@ -164,6 +164,13 @@ public final class FileState implements AutoCloseable {
         lost = file == null ? lost : file;
     }
 
+    /** The same after a suspension. The caller reports a loss: an unsent mtime alone is none. */
+    public void onLeaseBroken() {
+        owned = null;
+        granted.set(null);
+        dropAccess();
+    }
+
     /** Handles a lost session and a new grant. Runs whenever a thread gets or releases the lock. */
     void settle() {
         OwnedFile file = lost;

@@ -20,6 +20,9 @@ public final class OwnedFile {
     /** A truncation under this lease has told the size to the kernel. */
     public volatile boolean wasTruncated;
 
+    /** All changes before this time are saved, by {@link System#nanoTime}. */
+    public volatile long unsavedSinceNs = System.nanoTime();
+
     private volatile long size;
 
     /** Sectors that the file uses at the nodes. */
@@ -153,6 +156,13 @@ public final class OwnedFile {
 
     public boolean hasUnsentKill() {
         return unsent.killSuidGid();
+    }
+
+    /** Whether the server lacks more than times and the count of sectors. Any thread. */
+    public boolean hasUnsentSizeOrMode() {
+        Unsent left = unsent;
+        Unsent sent = underWay;
+        return left.size() != 0 || left.killSuidGid() || sent.size() != 0 || sent.killSuidGid();
     }
 
     /**

@@ -1,5 +1,6 @@
 package org.keelfs.client.kernel;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.StampedLock;
 import org.keelfs.client.api.Call;
@@ -35,6 +36,12 @@ public final class KernelPages {
     private volatile int directWriters;
 
     private volatile boolean mapped;
+
+    /**
+     * Invalidations that have yet to drop the pages of a broken lease. Stores into these pages are
+     * discarded.
+     */
+    public final AtomicInteger stale = new AtomicInteger();
 
     /** A handle is opened; {@code cached}: the kernel may keep pages that go through it. */
     public void onOpen(boolean writable, boolean cached) {

@@ -1,6 +1,7 @@
 package org.keelfs.client.lease;
 
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.LockSupport;
@@ -69,6 +70,9 @@ final class LeaseEntry implements AutoCloseable {
     private volatile LeaseMode usable = LeaseMode.NONE;
 
     private final AtomicLong gaps = new AtomicLong();
+
+    /** How often a suspension has ended the lease. */
+    final AtomicInteger breaks = new AtomicInteger();
 
     /** Locks this entry, until {@link #close}. */
     LeaseEntry lock() {

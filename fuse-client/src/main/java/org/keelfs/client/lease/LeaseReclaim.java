@@ -1,13 +1,18 @@
 package org.keelfs.client.lease;
 
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Gatherers;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.wire.MessageLimits;
@@ -37,6 +42,14 @@ final class LeaseReclaim {
     private record Held(InodeId inode, LeaseEntry entry, LeaseMode mode) {}
 
     void run(Map<InodeId, LeaseEntry> entries) {
+        pages(held(entries)).forEach(this::reclaim);
+    }
+
+    private static List<List<Held>> pages(Collection<Held> all) {
+        return all.stream().gather(Gatherers.windowFixed(MessageLimits.RECLAIMS_MAX)).toList();
+    }
+
+    private static List<Held> held(Map<InodeId, LeaseEntry> entries) {
         List<Held> held = new ArrayList<>();
         for (var e : entries.entrySet()) {
             try (LeaseEntry entry = e.getValue().lock()) {
@@ -46,12 +59,36 @@ final class LeaseReclaim {
                 }
             }
         }
-        for (int from = 0; from < held.size(); from += MessageLimits.RECLAIMS_MAX) {
-            reclaim(held.subList(from, Math.min(held.size(), from + MessageLimits.RECLAIMS_MAX)));
-        }
+        return held;
     }
 
-    private void reclaim(List<Held> leases) {
+    /**
+     * Asks a server that has suspended the session for its verdicts. Loses no lease yet.
+     *
+     * @param queued inodes that queued commands change; the mount may have removed them
+     * @return incomplete unless the server is still there
+     */
+    Map<InodeId, LeaseVerdict> judge(Map<InodeId, LeaseEntry> entries, Collection<InodeId> queued) {
+        Map<InodeId, Held> claims = new LinkedHashMap<>();
+        held(entries).forEach(lease -> claims.put(lease.inode, lease));
+        queued.forEach(
+                inode ->
+                        claims.computeIfAbsent(
+                                inode, _ -> new Held(inode, new LeaseEntry(), LeaseMode.WRITE)));
+        Map<InodeId, LeaseVerdict> verdicts = new LinkedHashMap<>();
+        for (List<Held> page : pages(claims.values())) {
+            ReclaimLeasesReply reply = ask(page);
+            for (int i = 0; reply != null && i < page.size(); i++) {
+                verdicts.put(page.get(i).inode, LeaseVerdict.values()[reply.getVerdicts(i)]);
+                try (LeaseEntry entry = page.get(i).entry.lock()) {
+                    boolean _ = entry.holder.onReclaimed(reply.getGenerations(i));
+                }
+            }
+        }
+        return verdicts;
+    }
+
+    private @Nullable ReclaimLeasesReply ask(List<Held> leases) {
         var request =
                 ReclaimLeasesRequest.newBuilder()
                         .setSession(server.session())
@@ -64,13 +101,15 @@ final class LeaseReclaim {
         }
         ReclaimLeasesReply reply =
                 server.ask(RpcMethod.RECLAIM_LEASES, request.build(), ReclaimLeasesReply.parser());
-        if (reply == null) {
-            return;
-        }
-        if (reply.getGenerationsCount() != leases.size()) {
+        if (reply != null && reply.getGenerationsCount() != leases.size()) {
             throw new FsException(Errno.EIO, "the metadata server did not answer for each lease");
         }
-        for (int i = 0; i < leases.size(); i++) {
+        return reply;
+    }
+
+    private void reclaim(List<Held> leases) {
+        ReclaimLeasesReply reply = ask(leases);
+        for (int i = 0; reply != null && i < leases.size(); i++) {
             Held lease = leases.get(i);
             if (reply.getGenerations(i) != 0) {
                 onGranted(lease.inode, lease.entry, reply.getGenerations(i));

@@ -1,5 +1,6 @@
 package org.keelfs.client.lease;
 
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import org.keelfs.base.Plural;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
 import org.keelfs.wire.proto.MetadataProto.LeaseGrant;
 import org.keelfs.wire.proto.MetadataProto.Recall;
@@ -97,6 +99,11 @@ public final class LeaseReturns {
         new LeaseReclaim(session, this, server).run(entries.all());
     }
 
+    /** {@link LeaseReclaim#judge}. */
+    public Map<InodeId, LeaseVerdict> judgeAll(RestartedServer server, Collection<InodeId> queued) {
+        return new LeaseReclaim(session, this, server).judge(entries.all(), queued);
+    }
+
     /** The server granted no lease on an inode that this mount created: drops all state of it. */
     public void onGrantMissing(InodeId inode) {
         LeaseEntry entry = entries.get(inode);
@@ -124,6 +131,7 @@ public final class LeaseReturns {
     private void giveBack(InodeId inode, LeaseEntry entry, CountDownLatch recalled) {
         LeaseMode held = entry.holder.mode();
         long sessionId = session.id();
+        int breaks = entry.breaks.get();
         entry.awaitEndOfTimeSlice();
         // A call may be opening the file for writing. READ must not stay in that case.
         if (!entry.awaitEndOfCalls()) {
@@ -133,7 +141,8 @@ public final class LeaseReturns {
         if (held != LeaseMode.NONE) {
             KernelInvalidation.run(kernel, target, inode, entry, keep);
         }
-        if (!entry.closeAndAwaitUsers()) {
+        // A later lease may be recalled by now, and has a task of its own.
+        if (entry.breaks.get() != breaks || !entry.closeAndAwaitUsers()) {
             return;
         }
         // Repeat this until the server answers: only the server ends a session.

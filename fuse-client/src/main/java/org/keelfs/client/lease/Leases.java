@@ -342,6 +342,38 @@ public final class Leases {
                 .toList();
     }
 
+    /** Whether a call uses the lease now. */
+    public boolean isInUse(InodeId inode) {
+        LeaseEntry entry = entries.get(inode);
+        if (entry == null) {
+            return false;
+        }
+        try (LeaseEntry _ = entry.lock()) {
+            return !entry.holder.isIdle();
+        }
+    }
+
+    /** A suspension has ended the lease. Never waits. */
+    public void onBroken(InodeId inode) {
+        try (LeaseEntry entry = entries.locked(inode)) {
+            entry.breaks.incrementAndGet();
+            entry.holder.onBroken();
+            entry.changed.signalAll();
+            entries.maybeForget(inode, entry);
+        }
+    }
+
+    /** Tells later whether {@link #onBroken} has ended the present lease. Takes no lock. */
+    public BooleanSupplier watchBreak(InodeId inode) {
+        LeaseEntry entry = entries.get(inode);
+        if (entry == null) {
+            return () -> false;
+        }
+        int breaks = entry.breaks.get();
+        boolean wasBroken = breaks > 0 && entry.holder.mode() == LeaseMode.NONE;
+        return () -> wasBroken || entry.breaks.get() != breaks;
+    }
+
     /** The session is gone, and all leases with it. Returns the inodes that had one. */
     public List<InodeId> onSessionLost() {
         List<InodeId> lost = new ArrayList<>();

@@ -63,7 +63,7 @@ public final class FileLocks {
      */
     public void check(long handle) {
         if (inodes.isLost(handle)) {
-            throw new FsException(Errno.EIO, "a lock was lost with the session");
+            throw new FsException(Errno.EIO, "a lock was lost while this host was silent");
         }
     }
 
@@ -84,11 +84,17 @@ public final class FileLocks {
         if (inodes.rangeCount() >= ALL_RANGES_MAX && (s == null || !holds(s, want))) {
             throw new FsException(Errno.ENOLCK);
         }
-        if (s == null || !calls.isInTime()) {
+        if (s == null) {
             return false;
         }
         synchronized (s) {
-            return tryLockHere(s, want, want.lock(calls.sessionId(), host));
+            RangeLock wanted = want.lock(calls.sessionId(), host);
+            if (s.own.holdsAny(wanted)
+                    && !s.own.holds(wanted)
+                    && (!want.exclusive() || want.kind() == LockKind.FLOCK)) {
+                s.onRelease();
+            }
+            return calls.isInTime() && tryLockHere(s, want, wanted);
         }
     }
 
@@ -350,6 +356,7 @@ public final class FileLocks {
             if (full && s.own.wouldSplit(released)) {
                 throw new FsException(Errno.ENOLCK);
             }
+            s.onRelease();
             if (!s.delegated) {
                 return false;
             }

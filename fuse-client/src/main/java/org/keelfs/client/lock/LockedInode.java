@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lock.InodeLocks;
 import org.keelfs.lock.LockKind;
@@ -85,6 +86,11 @@ final class LockedInode {
 
     long lastSequence;
 
+    /** When a program has last released a lock under the present delegation, or null. */
+    private @Nullable Long releasedNs;
+
+    private final LongConsumer exposed;
+
     @Nullable Sent sent;
 
     /** Operations that the server must get before any other request. */
@@ -100,8 +106,14 @@ final class LockedInode {
     /**
      * @param table of which this is an entry
      * @param ranges gets each change of the number of locked ranges
+     * @param exposed gets the time of each release that another mount may have followed with a lock
      */
-    LockedInode(InodeId inode, ConcurrentHashMap<InodeId, LockedInode> table, IntConsumer ranges) {
+    LockedInode(
+            InodeId inode,
+            ConcurrentHashMap<InodeId, LockedInode> table,
+            IntConsumer ranges,
+            LongConsumer exposed) {
+        this.exposed = exposed;
         this.own = new InodeLocks((_, change) -> ranges.accept(change));
         this.inode = inode;
         this.table = table;
@@ -131,6 +143,28 @@ final class LockedInode {
     void got(LockWant want, RangeLock lock) {
         own.put(lock);
         byHandle.computeIfAbsent(want.handle(), _ -> new LinkedHashSet<>()).add(lock.owner());
+    }
+
+    /** A program releases or converts a lock. What it has changed under the lock may be unsent. */
+    void onRelease() {
+        if (delegated) {
+            releasedNs = System.nanoTime();
+        } else {
+            exposed.accept(System.nanoTime());
+        }
+    }
+
+    /** Whether the delegation keeps other mounts from a lock that was released. */
+    boolean guardsRelease() {
+        return delegated && releasedNs != null;
+    }
+
+    void endDelegation() {
+        delegated = false;
+        if (releasedNs != null) {
+            exposed.accept(releasedNs);
+            releasedNs = null;
+        }
     }
 
     /** Grants released locks to the calls that wait here. */
@@ -180,6 +214,7 @@ final class LockedInode {
     void giveUp(LockOwner owner) {
         forgetOwner(owner);
         if (own.holdsAny(owner)) {
+            onRelease();
             own.remove(owner);
             if (!delegated) {
                 unsentOps.add(new LockOp.Unlock(owner, 0, RangeLock.END_MAX));
@@ -230,17 +265,24 @@ final class LockedInode {
         return op instanceof LockOp.Unlock unlock && unlock.range().owner().equals(owner);
     }
 
+    /** The handles that have locks. */
+    List<Long> lockingHandles() {
+        return byHandle.entrySet().stream()
+                .filter(entry -> entry.getValue().stream().anyMatch(own::holdsAny))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
     /** All locks are lost. Returns the handles that had some. */
     List<Long> lose() {
-        List<Long> handles =
-                byHandle.entrySet().stream()
-                        .filter(entry -> entry.getValue().stream().anyMatch(own::holdsAny))
-                        .map(Map.Entry::getKey)
-                        .toList();
+        List<Long> handles = lockingHandles();
+        if (!handles.isEmpty()) {
+            onRelease();
+        }
         stopLocalWaits();
         own.held().forEach(own::remove);
         byHandle.clear();
-        delegated = false;
+        endDelegation();
         sent = null;
         unsentOps.clear();
         waiters.values().forEach(Waiter::wakeToAskAgain);

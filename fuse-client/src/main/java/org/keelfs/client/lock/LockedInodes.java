@@ -2,11 +2,13 @@ package org.keelfs.client.lock;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.FsException;
 import org.keelfs.client.lock.LockedInode.Waiter;
@@ -33,6 +35,7 @@ public final class LockedInodes {
     private final ConcurrentHashMap<InodeId, LockedInode> inodes = new ConcurrentHashMap<>();
     private final AtomicLong lastWaiter = new AtomicLong();
     private final LongAdder ranges = new LongAdder();
+    private final AtomicLong exposedNs = new AtomicLong(Long.MIN_VALUE);
 
     /** Handles whose locks were lost with a session. Their programs still rely on the locks. */
     private final Set<Long> lostHandles = ConcurrentHashMap.newKeySet();
@@ -80,6 +83,7 @@ public final class LockedInodes {
                         notice.getGranted()
                                 && waiter.sequence == s.lastSequence
                                 && s.sent == null
+                                && calls.isInTime()
                                 && calls.isCurrent(notice.getSession());
                 if (now) {
                     s.got(waiter.want, waiter.want.lock(notice.getSession(), host));
@@ -116,7 +120,7 @@ public final class LockedInodes {
             if (!s.delegated && !always) {
                 return;
             }
-            s.delegated = false;
+            s.endDelegation();
             s.stopLocalWaits();
             locks = s.own.held();
         }
@@ -127,27 +131,66 @@ public final class LockedInodes {
     public void onSessionLost() {
         calls.onSessionLost();
         for (LockedInode s : inodes.values()) {
-            lose(s);
+            boolean _ = lose(s);
         }
     }
 
-    private void lose(LockedInode s) {
+    /** Returns whether a program had locks. */
+    private boolean lose(LockedInode s) {
         synchronized (s) {
-            List<Long> handles = s.lose();
-            if (!handles.isEmpty()) {
-                LOG.error("{}: file locks are lost; their handles get EIO from now on", s.inode);
-                lostHandles.addAll(handles);
+            return markLost(s, s.lose());
+        }
+    }
+
+    private boolean markLost(LockedInode s, List<Long> handles) {
+        if (!handles.isEmpty()) {
+            LOG.error("{}: file locks are lost; their handles get EIO from now on", s.inode);
+            lostHandles.addAll(handles);
+        }
+        return !handles.isEmpty();
+    }
+
+    /**
+     * The file has lost bytes, so the holders of its locks must not go on. The server still has the
+     * locks, and learns of their end later.
+     */
+    public void revoke(InodeId id) {
+        if (find(id) instanceof LockedInode s) {
+            synchronized (s) {
+                if (markLost(s, s.lockingHandles())) {
+                    s.own.held().forEach(lock -> s.giveUp(lock.owner()));
+                    s.stopLocalWaits();
+                    calls.finishLater(s);
+                }
             }
         }
     }
 
+    /**
+     * The last time at which a program held a lock that another mount may have got since, by {@link
+     * System#nanoTime}.
+     */
+    public OptionalLong lastExposedNs() {
+        long ns = exposedNs.get();
+        return ns == Long.MIN_VALUE ? OptionalLong.empty() : OptionalLong.of(ns);
+    }
+
     /** Reclaims all locks from a restarted server, within its grace period. Waits. */
     public void reclaimAll(RestartedServer server) {
+        reclaimAll(server, _ -> {});
+    }
+
+    /**
+     * The same, also after a suspension.
+     *
+     * @param onLost gets each inode on which programs have lost locks
+     */
+    public void reclaimAll(RestartedServer server, Consumer<InodeId> onLost) {
         List<Runnable> reclaims = new ArrayList<>();
         for (LockedInode s : inodes.values()) {
-            LockOp.Reclaim op = reclaim(s);
+            LockOp.Reclaim op = reclaim(s, server.hasSuspended());
             if (op != null) {
-                reclaims.add(() -> reclaim(s, op, server));
+                reclaims.add(() -> reclaim(s, op, server, onLost));
             }
         }
         RestartedServer.runAll(reclaims, blocking);
@@ -158,18 +201,19 @@ public final class LockedInodes {
         }
     }
 
-    private void reclaim(LockedInode s, LockOp.Reclaim op, RestartedServer server) {
+    private void reclaim(
+            LockedInode s, LockOp.Reclaim op, RestartedServer server, Consumer<InodeId> onLost) {
         LockAnswer answer = calls.reclaim(s, op, server);
-        if (answer != null && answer.status() != Status.DONE) {
-            lose(s);
+        if (answer != null && answer.status() != Status.DONE && lose(s)) {
+            onLost.accept(s.inode);
         }
     }
 
-    private static LockOp.@Nullable Reclaim reclaim(LockedInode s) {
+    private static LockOp.@Nullable Reclaim reclaim(LockedInode s, boolean resumes) {
         synchronized (s) {
-            if (s.own.isIdle()) {
+            if (s.own.isIdle() && !(resumes && s.guardsRelease())) {
                 // An idle delegation is not worth a reclaim, because all other mounts wait.
-                s.delegated = false;
+                s.endDelegation();
                 return null;
             }
             return s.delegated
@@ -222,7 +266,8 @@ public final class LockedInodes {
     }
 
     private LockedInode made(InodeId id) {
-        return new LockedInode(id, inodes, ranges::add);
+        return new LockedInode(
+                id, inodes, ranges::add, ns -> exposedNs.accumulateAndGet(ns, Math::max));
     }
 
     /** Releases an inode that {@link #locked} returned. */

@@ -2,7 +2,9 @@ package org.keelfs.client.meta;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
@@ -18,15 +20,30 @@ import org.keelfs.rpc.RpcStatus;
 final class Arrival<M extends MessageLite> implements Consumer<RpcReply> {
     private final OpenSession session;
     private final long incarnation;
+    private final boolean isHeldBack;
+    private final BooleanSupplier isFresh;
     private final Parser<M> parser;
     private final Consumer<M> onArrival;
 
     /** Written before the call's future completes, and read after it. */
     private @Nullable M message;
 
-    Arrival(OpenSession session, Parser<M> parser, Consumer<M> onArrival) {
+    /**
+     * @param replays whether the call may leave before the queue of a resumed session is answered
+     * @param isFresh false drops the answer
+     */
+    Arrival(
+            OpenSession session,
+            boolean replays,
+            BooleanSupplier isFresh,
+            Parser<M> parser,
+            Consumer<M> onArrival) {
         this.session = session;
-        this.incarnation = session.incarnation();
+        synchronized (session) {
+            this.incarnation = session.incarnation();
+            this.isHeldBack = session.isSuspended() || (session.replaying && !replays);
+        }
+        this.isFresh = isFresh;
         this.parser = parser;
         this.onArrival = onArrival;
     }
@@ -34,13 +51,17 @@ final class Arrival<M extends MessageLite> implements Consumer<RpcReply> {
     @Override
     public void accept(RpcReply reply) {
         M decoded = reply.decode(parser);
-        if (session.runAt(incarnation, () -> onArrival.accept(decoded))) {
+        if (isFresh.getAsBoolean() && session.runAt(incarnation, () -> onArrival.accept(decoded))) {
             message = decoded;
         }
     }
 
     /** Sends the request once, and waits for the answer. UNREACHABLE when the answer is dropped. */
-    M call(RpcCaller rpc, RpcMethod method, MessageLite request, long timeoutMs) {
+    M call(RpcCaller rpc, RpcMethod method, Supplier<MessageLite> body, long timeoutMs) {
+        MessageLite request = isHeldBack ? null : body.get();
+        if (request == null || session.incarnation() != incarnation) {
+            throw new RpcException(RpcStatus.UNREACHABLE, "the session has yet to resume");
+        }
         Answers.await(rpc.call(method, request, timeoutMs, this), "metadata server, " + method)
                 .release();
         if (message == null) {

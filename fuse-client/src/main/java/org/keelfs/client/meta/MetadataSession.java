@@ -30,7 +30,6 @@ import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcRequest;
 import org.keelfs.rpc.RpcStatus;
 import org.keelfs.wire.proto.MetadataProto.CloseSessionRequest;
-import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
 import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
@@ -157,7 +156,16 @@ public final class MetadataSession implements AutoCloseable {
 
     /** Nanoseconds for which leases may still be used, also if the host sleeps, or 0. */
     public long leasesLeftNs() {
-        return Math.max(0, term.leftNs());
+        OpenSession s = session;
+        return s == null || s.isSuspended() || s.replaying ? 0 : Math.max(0, term.leftNs());
+    }
+
+    /**
+     * While commands from before a suspension are unanswered, all other calls and all leases wait.
+     */
+    public void setReplaying(boolean replaying) {
+        current().replaying = replaying;
+        pauses.wakeAll();
     }
 
     public ServerNews news() {
@@ -209,9 +217,12 @@ public final class MetadataSession implements AutoCloseable {
             long leftMs =
                     Math.clamp(
                             deadlines.leftNs(deadlineNs) / 1_000_000, 1, Deadlines.ATTEMPT_MAX_MS);
+            // A grant that has waited through a pause may be broken by now.
+            boolean checked = config.resumable() && term.leftNs() > 0;
             try {
-                return new Arrival<>(in, parser, onArrival)
-                        .call(rpc, method, body.apply(id), leftMs);
+                return new Arrival<>(
+                                in, false, () -> !checked || term.leftNs() > 0, parser, onArrival)
+                        .call(rpc, method, () -> body.apply(id), leftMs);
             } catch (RpcException e) {
                 if (e.status() == RpcStatus.SESSION_GONE) {
                     onSessionGone(id);
@@ -260,18 +271,18 @@ public final class MetadataSession implements AutoCloseable {
      *
      * @param onArrival as for {@link #call}
      */
-    public List<CommandResult> submit(List<Command> commands, Consumer<SubmitReply> onArrival) {
+    public List<CommandResult> submit(BatchSource commands, Consumer<SubmitReply> onArrival) {
         OpenSession in = current();
-        long first = in.commands.begin(commands.size());
+        long first = in.commands.begin(commands.count());
         try {
             SubmitReply reply =
                     call(
                             RpcMethod.SUBMIT,
                             _ -> in.request(first, commands),
                             SubmitReply.parser(),
-                            Answers.ifComplete(commands.size(), onArrival),
+                            Answers.ifComplete(commands.count(), onArrival),
                             in.id);
-            Answers.requireComplete(commands.size(), reply);
+            Answers.requireComplete(commands.count(), reply);
             return reply.getResultsList();
         } finally {
             in.commands.end(first);
@@ -298,7 +309,7 @@ public final class MetadataSession implements AutoCloseable {
      */
     public @Nullable List<CommandResult> submitUntilAnswered(
             long sessionId,
-            List<Command> commands,
+            BatchSource commands,
             Consumer<SubmitReply> onArrival,
             long refusedMaxMs) {
         long beganNs = System.nanoTime();
@@ -307,19 +318,24 @@ public final class MetadataSession implements AutoCloseable {
         if (in.id != sessionId) {
             return null;
         }
-        long first = in.commands.begin(commands.size());
-        Consumer<SubmitReply> ifComplete = Answers.ifComplete(commands.size(), onArrival);
+        long first = in.commands.begin(commands.count());
+        Consumer<SubmitReply> ifComplete = Answers.ifComplete(commands.count(), onArrival);
         RetryPauses.Series retries = pauses.begin();
         while (isCurrent(in.id) && !closed) {
             try {
                 SubmitReply reply =
-                        new Arrival<>(in, SubmitReply.parser(), ifComplete)
+                        new Arrival<>(
+                                        in,
+                                        commands.isQueued(),
+                                        () -> true,
+                                        SubmitReply.parser(),
+                                        ifComplete)
                                 .call(
                                         rpc,
                                         RpcMethod.SUBMIT,
-                                        in.request(first, commands),
+                                        () -> in.request(first, commands),
                                         deadlines.ofAttempts().timeoutMs());
-                Answers.requireComplete(commands.size(), reply);
+                Answers.requireComplete(commands.count(), reply);
                 in.commands.end(first);
                 in.learnPool(reply);
                 return reply.getResultsList();
@@ -402,6 +418,9 @@ public final class MetadataSession implements AutoCloseable {
             noteServerTime(reply.getServerTimeMs());
             term.end();
             term.extend(askedNs, reply.getLeaseTermMs());
+            if (config.resumable()) {
+                onServerChanged(); // Only a renewal tells the server that the session can resume.
+            }
         } finally {
             opening.unlock();
         }
@@ -480,7 +499,10 @@ public final class MetadataSession implements AutoCloseable {
         try {
             long askedNs = clock.sinceBootNs();
             RenewRequest request =
-                    s.renewal(listener.writeBackProgress()).setReport(listener.report()).build();
+                    s.renewal(listener.writeBackProgress())
+                            .setResumable(config.resumable())
+                            .setReport(listener.report())
+                            .build();
             RpcReply raw =
                     Answers.await(
                             rpc.call(RpcMethod.RENEW, request, RENEW_ATTEMPT_MS),
@@ -494,7 +516,7 @@ public final class MetadataSession implements AutoCloseable {
             noteServerTime(reply.getServerTimeMs());
             listener.onReported(request.getReport());
             news.learn(reply.getDiskFull(), reply.getHasQuotas());
-            if (s.learnIncarnation(reply.getServerIncarnation())) {
+            if (s.learn(reply)) {
                 pauses.wakeAll();
             }
             if (s.isBehind() && s.recovering.compareAndSet(false, true)) {
@@ -517,12 +539,21 @@ public final class MetadataSession implements AutoCloseable {
         Predicate<OpenSession> goesOn = open -> isCurrent(open.id) && !closed;
         try {
             while (goesOn.test(s) && s.isBehind()) {
-                LOG.info(
-                        "The metadata server has restarted or changed: reclaiming leases and locks");
+
                 var server =
                         new RestartedServer(rpc, s, goesOn, gone -> onSessionGone(gone.id), pauses);
+                if (server.hasSuspended()) {
+                    LOG.warn("Session {} was suspended: reclaiming leases and locks", s.id);
+                } else {
+                    LOG.info(
+                            "The metadata server has restarted or changed: reclaiming leases and locks");
+                }
                 listener.onServerRestarted(server);
-                s.reclaimedIncarnation = server.incarnation();
+                s.onReclaimed(server.incarnation());
+                if (server.hasSuspended()) {
+                    pauses.wakeAll();
+                    blocking.execute(news::onResumed);
+                }
             }
         } catch (FsException e) {
             LOG.warn("Leases and locks are not reclaimed yet: {}", e.getMessage());

@@ -1,11 +1,9 @@
 package org.keelfs.client.meta;
 
-import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.keelfs.model.SessionRights;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.wire.RightsCodec;
-import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.InodePoolValue;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
@@ -30,10 +28,16 @@ public final class OpenSession {
     private volatile long incarnation;
 
     /** The incarnation from which all leases and locks are reclaimed. */
-    public volatile long reclaimedIncarnation;
+    private volatile long reclaimedIncarnation;
 
     /** From the newest answer. */
     volatile InodePool pool;
+
+    /** Whether the server has suspended the session. No call leaves meanwhile. */
+    private volatile boolean suspended;
+
+    /** Whether commands from before a suspension are unanswered. Only these leave meanwhile. */
+    volatile boolean replaying;
 
     public OpenSession(OpenSessionReply reply) {
         id = reply.getSession();
@@ -55,13 +59,26 @@ public final class OpenSession {
         return incarnation;
     }
 
-    /** A server has answered. Returns whether it is a later one than all before. */
-    public synchronized boolean learnIncarnation(long answered) {
-        boolean later = answered > incarnation;
+    /** A renewal is answered. Returns whether it shows a later server, or a new suspension. */
+    public synchronized boolean learn(RenewReply reply) {
+        boolean later = reply.getServerIncarnation() > incarnation;
         if (later) {
-            incarnation = answered;
+            suspended = reply.getSuspended();
+            incarnation = reply.getServerIncarnation();
         }
         return later;
+    }
+
+    public boolean isSuspended() {
+        return suspended;
+    }
+
+    /**
+     * The leases and locks are reclaimed from this incarnation, and the session has resumed there.
+     */
+    public synchronized void onReclaimed(long from) {
+        reclaimedIncarnation = from;
+        suspended &= from != incarnation;
     }
 
     /**
@@ -101,14 +118,18 @@ public final class OpenSession {
                 value.getNext(), value.getEnd(), value.getSpare(), value.getSpareEnd());
     }
 
-    /** A batch of commands, numbered from {@code first}. */
-    public SubmitRequest request(long first, List<Command> batch) {
+    /** A batch without its commands, numbered from {@code first}. */
+    public SubmitRequest.Builder request(long first) {
         return SubmitRequest.newBuilder()
                 .setSession(id)
                 .setFirstSequence(first)
-                .addAllCommands(batch)
                 .setAcknowledgedSequence(commands.acknowledged())
-                .setServerIncarnation(incarnation)
-                .build();
+                .setServerIncarnation(incarnation);
+    }
+
+    SubmitRequest request(long first, BatchSource batch) {
+        SubmitRequest.Builder request = request(first);
+        batch.addTo(request);
+        return request.build();
     }
 }

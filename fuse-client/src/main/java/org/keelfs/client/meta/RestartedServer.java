@@ -2,25 +2,31 @@ package org.keelfs.client.meta;
 
 import com.google.protobuf.MessageLite;
 import com.google.protobuf.Parser;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.base.Deadlines;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.model.InodeId;
 import org.keelfs.rpc.RpcCaller;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcReply;
 import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.MessageLimits;
+import org.keelfs.wire.proto.MetadataProto.ResumeReply;
+import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A restarted metadata server, from which the mount reclaims leases and locks. A timeout is no
- * refusal. Thread-safe.
+ * A metadata server that has restarted, or has suspended the session. From it the mount reclaims
+ * leases and locks. A timeout is no refusal. Thread-safe.
  */
 public final class RestartedServer {
     private static final Logger LOG = LoggerFactory.getLogger(RestartedServer.class);
@@ -34,6 +40,7 @@ public final class RestartedServer {
     private final RpcCaller rpc;
     private final OpenSession session;
     private final long incarnation;
+    private final boolean hasSuspended;
     private final Predicate<OpenSession> goesOn;
     private final Consumer<OpenSession> onGone;
     private final RetryPauses pauses;
@@ -50,7 +57,10 @@ public final class RestartedServer {
             RetryPauses pauses) {
         this.rpc = rpc;
         this.session = session;
-        this.incarnation = session.incarnation();
+        synchronized (session) {
+            this.incarnation = session.incarnation();
+            this.hasSuspended = session.isSuspended();
+        }
         this.goesOn = goesOn;
         this.onGone = onGone;
         this.pauses = pauses;
@@ -76,6 +86,37 @@ public final class RestartedServer {
         return incarnation;
     }
 
+    /** Whether the reclaims have to stand between {@link #beginResume} and {@link #resume}. */
+    public boolean hasSuspended() {
+        return hasSuspended;
+    }
+
+    /**
+     * Has the server recall these WRITE leases from other mounts. Returns false as {@link #ask}
+     * returns null.
+     */
+    public boolean beginResume(Collection<InodeId> needed) {
+        return step(RpcMethod.BEGIN_RESUME, needed);
+    }
+
+    /**
+     * Ends the suspension.
+     *
+     * @param dirty files with unsent bytes
+     */
+    public void resume(Collection<InodeId> dirty) {
+        boolean _ = step(RpcMethod.RESUME, dirty);
+    }
+
+    private boolean step(RpcMethod method, Collection<InodeId> inodes) {
+        var request =
+                ResumeRequest.newBuilder().setSession(session.id).setServerIncarnation(incarnation);
+        inodes.stream()
+                .limit(MessageLimits.RESUMED_MAX)
+                .forEach(inode -> request.addInodes(inode.value()));
+        return ask(method, request.build(), ResumeReply.parser()) != null;
+    }
+
     /**
      * Asks until the server answers, however long that takes.
      *
@@ -89,7 +130,12 @@ public final class RestartedServer {
             try {
                 RpcReply reply =
                         Answers.await(
-                                rpc.call(method, question, ATTEMPT_MS),
+                                rpc.call(
+                                        method,
+                                        question,
+                                        method == RpcMethod.BEGIN_RESUME
+                                                ? Deadlines.ATTEMPT_MAX_MS
+                                                : ATTEMPT_MS),
                                 "metadata server, " + method);
                 M answer = Answers.decoded(reply, parser);
                 return isThere() ? answer : null;
@@ -110,7 +156,8 @@ public final class RestartedServer {
         return null;
     }
 
-    private boolean isThere() {
+    /** False: the session is over, or has to reclaim once more. */
+    public boolean isThere() {
         return goesOn.test(session) && session.incarnation() == incarnation;
     }
 }

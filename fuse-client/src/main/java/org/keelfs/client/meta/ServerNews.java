@@ -68,4 +68,15 @@ public final class ServerNews {
             notice.fail(RpcStatus.FAILED, "the mount cannot send its changes: " + e.errno());
         }
     }
+
+    /** The mount may have missed a QUOTA_NOTICE. Waits. */
+    void onResumed() {
+        try {
+            if (hasQuotas) {
+                onQuotaChange.run();
+            }
+        } catch (FsException _) {
+            // The old answers are forgotten all the same.
+        }
+    }
 }

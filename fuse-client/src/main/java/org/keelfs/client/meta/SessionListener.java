@@ -64,8 +64,8 @@ public interface SessionListener {
     byte[] onIdentityInUse(String message);
 
     /**
-     * The server restarted. Leases and locks must be reclaimed within its grace period. Called
-     * again when it restarts meanwhile.
+     * The server has restarted, or has suspended the session. Leases and locks must be reclaimed.
+     * Called again when either happens meanwhile.
      */
     void onServerRestarted(RestartedServer server);
 }

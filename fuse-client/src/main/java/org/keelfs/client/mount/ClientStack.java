@@ -245,7 +245,8 @@ public final class ClientStack implements AutoCloseable {
                         config.volume(),
                         identity.id(),
                         config.timeoutMs(kind),
-                        config.leaseMarginMs());
+                        config.leaseMarginMs(),
+                        kind == ClientKind.DAEMON);
         return new MetadataSession(
                 sessionConfig,
                 new Events(),
@@ -451,6 +452,12 @@ public final class ClientStack implements AutoCloseable {
             }
             return accesses.addTo(nodes.missed().addTo(inspector.report())).toBuilder()
                     .setKeyGeneration(keeper.keys().generation())
+                    .setConflicts(
+                            vfs.conflicts()
+                                    .report(
+                                            keeper.keys().isPrivate()
+                                                    ? InodeId::toString
+                                                    : plainNames::path))
                     .setNetwork(ClientNetwork.report(config, nodes))
                     .build();
         }
@@ -523,6 +530,13 @@ public final class ClientStack implements AutoCloseable {
 
         @Override
         public void onServerRestarted(RestartedServer server) {
+            if (server.hasSuspended()) {
+                FsException.require(serving, Errno.EAGAIN, "the mount starts");
+                blockParts.io().yieldEpochs();
+                cache.onServerRestarted();
+                vfs.resume(server);
+                return;
+            }
             if (serving) {
                 cache.onServerRestarted();
                 vfs.leaseReturns().reclaimAll(server);

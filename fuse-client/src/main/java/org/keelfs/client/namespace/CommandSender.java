@@ -7,6 +7,7 @@ import java.util.function.Consumer;
 import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.LeaseReturns;
 import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.BatchSource;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.namespace.NamespaceWriter.Next;
 import org.keelfs.lease.LeaseMode;
@@ -18,6 +19,7 @@ import org.keelfs.wire.CommandCodec;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -66,7 +68,24 @@ public final class CommandSender implements Runnable {
 
     private void deliver(Next next) {
         List<Item<IssuedCommand>> items = next.batch().items();
-        List<Command> commands = items.stream().map(CommandSender::encoded).toList();
+        var commands =
+                new BatchSource() {
+                    @Override
+                    public int count() {
+                        return items.size();
+                    }
+
+                    @Override
+                    public void addTo(SubmitRequest.Builder request) {
+                        items.forEach(item -> request.addCommands(encoded(item)));
+                        writer.mark(next, request);
+                    }
+
+                    @Override
+                    public boolean isQueued() {
+                        return true;
+                    }
+                };
         List<CommandResult> results =
                 session.submitUntilAnswered(
                         next.session(), commands, this::takeLeases, Long.MAX_VALUE);
@@ -74,12 +93,14 @@ public final class CommandSender implements Runnable {
             // The session is over, and its queue with it.
             return;
         }
+        // After a suspension, versions and positions may be other ones.
+        boolean replayed = writer.onReplayed(next, results);
         Set<InodeId> refused = new LinkedHashSet<>();
         for (int i = 0; i < items.size(); i++) {
             Item<IssuedCommand> item = items.get(i);
             CommandResult result = results.get(i);
             CommandOutcome actual = CommandCodec.decode(result);
-            if (!LocalCommands.isAsExpected(item.expected(), actual)) {
+            if (!replayed && !LocalCommands.isAsExpected(item.expected(), actual)) {
                 if (refused.isEmpty()) {
                     LOG.error(
                             "The server came to another outcome of {}: {} instead of {}",

@@ -1,8 +1,10 @@
 package org.keelfs.client.namespace;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -21,6 +23,7 @@ import org.keelfs.client.cache.MetadataCache;
 import org.keelfs.client.lease.AwaitedUse;
 import org.keelfs.client.lease.Leases;
 import org.keelfs.client.meta.MetadataSession;
+import org.keelfs.lease.LateChanges;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
@@ -37,14 +40,15 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
+import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.VolumeOwner;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.wire.CommandCodec;
-import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 import org.keelfs.wire.proto.MetadataProto.VolumeInfo;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -82,8 +86,11 @@ public final class NamespaceWriter {
 
     private final LocalCommands local;
 
-    /** Sessions that were lost with commands in the queue. */
+    /** How often commands of the queue were lost. */
     private long losses;
+
+    /** Null unless the queue is from before a suspension. */
+    private @Nullable QueueReplay replay;
 
     /**
      * Whether the queue is empty and no command is being decided. Other threads then skip the lock.
@@ -259,6 +266,7 @@ public final class NamespaceWriter {
      */
     public List<CommandOutcome> submit(
             List<IssuedCommand> commands, Consumer<SubmitReply> onArrival) {
+        var batch = new DirectBatch(commands, leases);
         drain();
         var left = new AtomicBoolean();
         Consumer<SubmitReply> learn =
@@ -269,16 +277,12 @@ public final class NamespaceWriter {
                     }
                 };
         try {
-            return learned(commands, session.submit(encoded(commands), learn));
+            return learned(commands, session.submit(batch, learn));
         } catch (FsException e) {
             // The server may still apply the commands, for example after a recall has ended.
             left.set(true);
             throw e;
         }
-    }
-
-    private static List<Command> encoded(List<IssuedCommand> commands) {
-        return commands.stream().map(CommandCodec::encode).toList();
     }
 
     private List<CommandOutcome> learned(
@@ -320,15 +324,14 @@ public final class NamespaceWriter {
      */
     public List<CommandOutcome> submitToTheEnd(
             List<IssuedCommand> commands, Consumer<Errno> early) {
+        var batch = new DirectBatch(commands, leases);
         drain();
         long in = session.id();
         var answer = new CompletableFuture<@Nullable List<CommandResult>>();
         session.execute(
                 () -> {
                     try {
-                        answer.complete(
-                                session.submitUntilAnswered(
-                                        in, encoded(commands), _ -> {}, timeoutMs));
+                        answer.complete(session.submitUntilAnswered(in, batch, _ -> {}, timeoutMs));
                     } catch (RuntimeException e) {
                         answer.completeExceptionally(e);
                     }
@@ -394,7 +397,8 @@ public final class NamespaceWriter {
             long lossesBefore = losses;
             await(queue.lastNumber());
             if (losses != lossesBefore) {
-                throw new FsException(Errno.EIO, "the session was evicted");
+                throw new FsException(
+                        Errno.EIO, "metadata operations were lost while this host was silent");
             }
         }
     }
@@ -510,11 +514,68 @@ public final class NamespaceWriter {
     /** The server has answered the batch, and the leases have what came with the answer. */
     synchronized void onAnswered(Next next) {
         queue.onAnswered(next.batch);
+        if (replay != null && queue.isEmpty()) {
+            replay.end();
+            replay = null;
+            session.setReplaying(false);
+        }
         idle = queue.isEmpty();
         notifyAll();
     }
 
+    /** Adds the marks of a replay to the request for this batch. */
+    synchronized void mark(Next next, SubmitRequest.Builder request) {
+        if (replay != null) {
+            replay.mark(next.batch.items(), request);
+        }
+    }
+
+    /** Takes the results of a batch, if it is from before a suspension. Returns whether it is. */
+    boolean onReplayed(Next next, List<CommandResult> results) {
+        List<Runnable> reports = new ArrayList<>();
+        synchronized (this) {
+            if (replay == null) {
+                return false;
+            }
+            for (int i = 0; i < results.size(); i++) {
+                Item<IssuedCommand> item = next.batch.items().get(i);
+                if (results.get(i).getErrno() != 0) {
+                    reports.add(replay.onFailed(item));
+                    losses += Replay.isChange(item.payload().command()) ? 1 : 0;
+                }
+            }
+        }
+        reports.forEach(Runnable::run);
+        return true;
+    }
+
     // ---- the session ----
+
+    /** The inodes that the queued commands change under WRITE. */
+    public synchronized List<InodeId> written() {
+        return queue.unanswered().stream()
+                .flatMap(
+                        item ->
+                                Stream.concat(
+                                        QueueReplay.parents(item).stream(),
+                                        QueueReplay.subjects(item).stream()))
+                .distinct()
+                .toList();
+    }
+
+    /**
+     * The session is about to resume. Its queue goes before all other calls, and ends at its first
+     * conflict.
+     *
+     * @param lost files whose unsent bytes are dropped
+     */
+    public synchronized void beginReplay(LateChanges late, Set<InodeId> lost, ReplayTarget target) {
+        if (!queue.isEmpty()) {
+            replay = replay == null ? new QueueReplay(target) : replay;
+            replay.judge(queue.unanswered(), late, lost);
+            session.setReplaying(true);
+        }
+    }
 
     /**
      * The session is gone, and its leases ended before this call. The commands that were not sent
@@ -526,6 +587,7 @@ public final class NamespaceWriter {
         List<Item<IssuedCommand>> lost;
         synchronized (this) {
             lost = queue.onLost();
+            replay = null;
             losses += lost.isEmpty() ? 0 : 1;
             idle = true;
             notifyAll();

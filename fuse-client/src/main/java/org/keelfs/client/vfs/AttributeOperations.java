@@ -52,10 +52,17 @@ final class AttributeOperations {
     private final Clock clock;
     private final InodeReader reader;
     private final WriteBacks writeBacks;
+    private final LockOperations locks;
     private final int chunkBytes;
     final TruncateBarrier truncateBarrier;
 
-    AttributeOperations(VfsParts parts, Clock clock, WriteBacks writeBacks, int chunkBytes) {
+    AttributeOperations(
+            VfsParts parts,
+            Clock clock,
+            WriteBacks writeBacks,
+            LockOperations locks,
+            int chunkBytes) {
+        this.locks = locks;
         this.leases = parts.leases();
         this.writer = parts.writer();
         this.cache = parts.cache();
@@ -127,6 +134,7 @@ final class AttributeOperations {
         Attributes known = reader.underLease(call, inode);
         try (Reservation room = quotas.grow(call, inode, size);
                 FileState state = states.locked(call, inode)) {
+            locks.check(change.handle());
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
@@ -236,6 +244,7 @@ final class AttributeOperations {
         }
         call.beforeWait();
         state.awaitSent();
+        var _ = state.owned(); // A suspension may have broken the lease during the waits.
         return submitOwned(call, state, change);
     }
 

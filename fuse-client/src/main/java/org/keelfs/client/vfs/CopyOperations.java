@@ -312,6 +312,7 @@ final class CopyOperations {
 
     private long cloneLocked(
             Call call, WholeChunks chunks, long sectors, FileState from, FileState to) {
+        files.checkLocks(chunks.range.targetHandle);
         OwnedFile target = to.owned();
         long end = chunks.range.to + chunks.range.length;
         if (target.size() < chunks.range.to && target.trimBound() > target.size()) {
@@ -325,6 +326,8 @@ final class CopyOperations {
         writeBacks.sendLocked(to);
         long endChunk = chunks.target + chunks.count;
         long before = data.allocated(to.inode, chunks.target, endChunk);
+        var _ = from.owned();
+        var _ = to.owned(); // A suspension may have broken a lease during the waits above.
         var clone =
                 new CloneCommand(
                         from.inode,

@@ -1,6 +1,7 @@
 package org.keelfs.client.vfs;
 
 import java.nio.ByteBuffer;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
 import org.keelfs.base.Errno;
@@ -22,6 +23,7 @@ import org.keelfs.client.inode.WriteBacks;
 import org.keelfs.client.kernel.KernelPages;
 import org.keelfs.client.lease.KernelCache;
 import org.keelfs.client.lease.LeaseUse;
+import org.keelfs.client.lease.Leases;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.quota.MountQuotas;
 import org.keelfs.client.quota.Reservation;
@@ -35,6 +37,7 @@ final class FileOperations {
     private static final int AGAIN = -1;
 
     private final NamespaceWriter writer;
+    private final Leases leases;
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
@@ -57,6 +60,7 @@ final class FileOperations {
             LockOperations locks,
             FreeSpace freeSpace) {
         this.writer = parts.writer();
+        this.leases = parts.leases();
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
@@ -99,12 +103,31 @@ final class FileOperations {
         if (intoPageCache) {
             notePage(inode);
         }
-        try (LeaseUse _ = reader.use(call, inode, LeaseMode.READ, true)) {
-            locks.check(handle);
-            return intoPageCache
-                    ? fillPages(call, inode, offset, target)
-                    : readUnderLease(call, inode, offset, target);
+        for (int start = target.position(); ; target.position(start)) {
+            try (LeaseUse _ = reader.use(call, inode, LeaseMode.READ, true)) {
+                locks.check(handle);
+                // A read that has waited through a suspension begins again, with the present size.
+                BooleanSupplier broken = call.mayBlock() ? leases.watchBreak(inode) : () -> false;
+                try {
+                    int count =
+                            intoPageCache
+                                    ? fillPages(call, inode, offset, target)
+                                    : readUnderLease(call, inode, offset, target);
+                    if (!broken.getAsBoolean()) {
+                        return count;
+                    }
+                } catch (FsException e) {
+                    if (e.errno() != Errno.EIO || !broken.getAsBoolean()) {
+                        throw e;
+                    }
+                }
+            }
         }
+    }
+
+    /** Throws EIO when locks of this handle are lost. Call it under the lease. */
+    void checkLocks(long handle) {
+        locks.check(handle);
     }
 
     private int fillPages(Call call, InodeId inode, long offset, ByteBuffer target) {
@@ -266,6 +289,10 @@ final class FileOperations {
         try (FileState state = states.locked(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
             locks.check(handle);
+            if (write.fromPageCache() && state.pages.stale.get() > 0) {
+                state.errors.add(Errno.EIO);
+                throw new FsException(Errno.EIO, inode + ": a mapped page is lost with its lease");
+            }
             long at = write.append() ? state.owned().size() : write.offset();
             if (at != write.offset() && state.pages.mayExist()) {
                 // The answer must wait until the kernel has dropped its old size.
@@ -348,6 +375,12 @@ final class FileOperations {
         long size = file.size();
         if (at > FileSize.MAX_BYTES - source.remaining()) {
             throw new FsException(Errno.EFBIG);
+        }
+        if (!file.hasUnsentSizeOrMode()
+                && !state.mayHaveDirtyPages()
+                && !data.isDirty(state.inode)
+                && !writer.isPending(state.inode)) {
+            file.unsavedSinceNs = System.nanoTime();
         }
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {

@@ -58,8 +58,12 @@ public final class LostFiles {
         room.set(SECTORS_MAX);
     }
 
-    /** Copies what a file loses with its WRITE lease. Never waits for I/O. */
-    synchronized void keep(InodeId inode, long size) {
+    /**
+     * Copies what a file loses with its WRITE lease. Never waits for I/O.
+     *
+     * @param whole its creation or truncation is lost, and so are its stored bytes
+     */
+    synchronized void keep(InodeId inode, long size, boolean whole) {
         CachedInode cached = cache.inode(inode);
         Attributes known = cached == null ? null : cached.attributes();
         if (known != null && known.linkCount() == 0) {
@@ -68,7 +72,8 @@ public final class LostFiles {
         // Stored bytes are lost too if the server's size does not cover them.
         long from = known != null && known.size() < size ? known.size() : Long.MAX_VALUE;
         int sectorsMax = room.get();
-        NavigableMap<Long, byte[]> sectors = data.copyUnsent(inode, from, sectorsMax + 1);
+        NavigableMap<Long, byte[]> sectors =
+                data.copyUnsent(inode, whole ? 0 : from, sectorsMax + 1);
         if (sectors.size() > sectorsMax) {
             LOG.error("{}: no room to keep its unsent bytes for lost+found", inode);
             return;

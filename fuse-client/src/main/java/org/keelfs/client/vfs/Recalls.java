@@ -49,6 +49,7 @@ final class Recalls implements RecallTarget {
     private final UnlinkGrace kept;
 
     final LostFiles lostFiles;
+    final Conflicts conflicts = new Conflicts();
 
     Recalls(
             NamespaceWriter writer,
@@ -263,7 +264,7 @@ final class Recalls implements RecallTarget {
      * Without a lease, only a pin keeps an open file alive when another mount removes its last
      * name.
      */
-    private void pinIfOpen(InodeId inode) {
+    void pinIfOpen(InodeId inode) {
         FileState state = states.ifPresent(inode);
         if (state == null || inode.isOld() || !state.handles.pinIfOpen()) {
             return;
@@ -281,7 +282,10 @@ final class Recalls implements RecallTarget {
         FileState state = states.ifPresent(inode);
         if (state != null) {
             if (state.ownedOrNull() instanceof OwnedFile file) {
-                lostFiles.keep(inode, file.size());
+                lostFiles.keep(inode, file.size(), false);
+                if (data.isDirty(inode) || file.hasUnsentSizeOrMode()) {
+                    conflicts.add(inode);
+                }
             }
             // From now on a writer notices the loss, and drops the bytes that it still adds.
             state.lose();
@@ -289,5 +293,27 @@ final class Recalls implements RecallTarget {
         abandon(inode, Errno.EIO, "their lease is lost");
         cache.forget(inode);
         kernelNames.takeBack(inode);
+    }
+
+    /**
+     * A suspension has ended the lease. Never waits.
+     *
+     * @param whole see {@link LostFiles#keep}
+     * @return whether unsent bytes or a size are lost with it
+     */
+    boolean onBroken(InodeId inode, boolean whole) {
+        boolean lost = false;
+        if (states.ifPresent(inode) instanceof FileState state) {
+            OwnedFile file = state.ownedOrNull();
+            state.onLeaseBroken();
+            lost = file != null && (whole || data.isDirty(inode) || file.hasUnsentSizeOrMode());
+            if (file != null && lost) {
+                lostFiles.keep(inode, file.size(), whole);
+                states.onLost(inode);
+            }
+        }
+        boolean _ = data.abandon(inode);
+        forget(inode);
+        return lost;
     }
 }

@@ -79,7 +79,7 @@ final class SpaceOperations {
                 Name.BYTES_MAX);
     }
 
-    void fallocate(Call call, InodeId inode, int mode, long offset, long length) {
+    void fallocate(Call call, InodeId inode, long handle, int mode, long offset, long length) {
         call.beforeWait();
         checkFallocate(mode, offset, length);
         boolean keepSize = (mode & OpenFlags.FALLOC_KEEP_SIZE) != 0;
@@ -88,6 +88,7 @@ final class SpaceOperations {
             InodeFlags.requireMayAllocate(reader.underLease(call, inode), mode);
             try (Reservation room = quotas.grow(call, inode, keepSize ? 0 : offset + length);
                     FileState state = states.locked(call, inode)) {
+                files.checkLocks(handle);
                 OwnedFile file = state.owned();
                 long end = offset + length;
                 fallocateLocked(inode, file, zeroes, keepSize, offset, end);

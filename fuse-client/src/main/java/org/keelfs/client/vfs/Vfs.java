@@ -41,6 +41,7 @@ import org.keelfs.client.lease.Leases;
 import org.keelfs.client.lock.FileLocks;
 import org.keelfs.client.meta.MetadataSession;
 import org.keelfs.client.meta.NamespaceClient;
+import org.keelfs.client.meta.RestartedServer;
 import org.keelfs.client.namespace.CommandSender;
 import org.keelfs.client.namespace.NamespaceWriter;
 import org.keelfs.client.pack.PackedFiles;
@@ -100,6 +101,7 @@ public final class Vfs implements FileSystem {
     private final Executor notifier;
     private final InodePermissions permissions;
     private final PackedFiles packed;
+    private final Resumption resumption;
 
     /**
      * @param session open
@@ -146,8 +148,8 @@ public final class Vfs implements FileSystem {
         var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas);
         this.accessTimes =
                 new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
-        this.attributes = new AttributeOperations(parts, clock, sizes, chunkBytes);
         this.locks = new LockOperations(fileLocks, writer);
+        this.attributes = new AttributeOperations(parts, clock, sizes, locks, chunkBytes);
         this.directories =
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader);
@@ -178,6 +180,15 @@ public final class Vfs implements FileSystem {
         this.leaseReturns = new LeaseReturns(session, leases, kernel, recalls);
         this.sender =
                 new CommandSender(session, writer, leases, leaseReturns, cache, states::onLost);
+        this.resumption =
+                new Resumption(
+                        parts,
+                        leaseReturns,
+                        fileLocks.events(),
+                        recalls,
+                        kernel,
+                        notifier,
+                        session::execute);
     }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
@@ -191,6 +202,15 @@ public final class Vfs implements FileSystem {
 
     public LostFiles lostFiles() {
         return recalls.lostFiles;
+    }
+
+    public Conflicts conflicts() {
+        return recalls.conflicts;
+    }
+
+    /** Resumes the session that this server has suspended. Waits. */
+    public void resume(RestartedServer server) {
+        resumption.run(server);
     }
 
     public InodePermissions permissions() {
@@ -541,7 +561,7 @@ public final class Vfs implements FileSystem {
     @Override
     public void fallocate(
             Call call, InodeId inode, long handle, int mode, long offset, long length) {
-        space.fallocate(call, in(inode), mode, offset, length);
+        space.fallocate(call, in(inode), handle, mode, offset, length);
     }
 
     @Override

@@ -51,7 +51,9 @@ class BatchResultsTest {
     @Test
     void aCallFailsWhenAResultIsMissing() {
         var failure =
-                assertThrows(FsException.class, () -> mount.session.submit(BATCH, arrived::add));
+                assertThrows(
+                        FsException.class,
+                        () -> mount.session.submit(TestSession.batch(BATCH), arrived::add));
         assertEquals(Errno.EIO, failure.errno());
         assertEquals(List.of(), arrived);
     }
@@ -60,13 +62,16 @@ class BatchResultsTest {
     void aBatchOfTheQueueIsSentAgainWhenAResultIsMissing() {
         assertEquals(
                 COMPLETE.getResultsList(),
-                mount.session.submitUntilAnswered(1, BATCH, arrived::add, 10_000));
+                mount.session.submitUntilAnswered(
+                        1, TestSession.batch(BATCH), arrived::add, 10_000));
         assertEquals(List.of(COMPLETE), arrived);
     }
 
     @Test
     void anEmptyBatchGetsNoSequenceNumber() {
-        assertThrows(InvariantViolation.class, () -> mount.session.submit(List.of(), arrived::add));
+        assertThrows(
+                InvariantViolation.class,
+                () -> mount.session.submit(TestSession.batch(List.of()), arrived::add));
         assertEquals(0, submits.get());
     }
 }

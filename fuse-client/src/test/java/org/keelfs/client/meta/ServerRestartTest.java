@@ -61,7 +61,7 @@ class ServerRestartTest {
                 for (int each = 0; each <= i % 3; each++) {
                     batch.add(named(number + "." + i + "." + each));
                 }
-                var _ = session.submit(batch, _ -> {});
+                var _ = session.submit(TestSession.batch(batch), _ -> {});
                 answered.addAll(batch);
                 if (i % 7 == number) {
 

@@ -89,7 +89,10 @@ final class SessionEndTest {
         assertTrue(ending.await(TIMEOUT_MS, TimeUnit.MILLISECONDS));
 
         List<Command> commands = List.of(Command.getDefaultInstance());
-        var e = assertThrows(FsException.class, () -> session.submit(commands, _ -> {}));
+        var e =
+                assertThrows(
+                        FsException.class,
+                        () -> session.submit(TestSession.batch(commands), _ -> {}));
         assertEquals(Errno.EIO, e.errno());
         assertNull(
                 session.callWithin(
@@ -111,7 +114,7 @@ final class SessionEndTest {
         session.open();
         outage.set(true);
         List<Command> commands = List.of(Command.getDefaultInstance());
-        assertThrows(FsException.class, () -> session.submit(commands, _ -> {}));
+        assertThrows(FsException.class, () -> session.submit(TestSession.batch(commands), _ -> {}));
         assertEquals(2, session.id());
     }
 

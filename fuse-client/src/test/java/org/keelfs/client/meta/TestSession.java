@@ -3,12 +3,15 @@ package org.keelfs.client.meta;
 import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import org.keelfs.base.Clock;
 import org.keelfs.base.TransferProgress;
 import org.keelfs.rpc.RpcCaller;
+import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /** A mount's session with a server that the test plays, and the threads of the mount. */
 public final class TestSession implements AutoCloseable {
@@ -33,7 +36,7 @@ public final class TestSession implements AutoCloseable {
             SessionListener listener,
             long timeoutMs,
             Clock clock) {
-        var config = new SessionConfig("v", new byte[16], timeoutMs, LEASE_MARGIN_MS);
+        var config = new SessionConfig("v", new byte[16], timeoutMs, LEASE_MARGIN_MS, false);
         session =
                 new MetadataSession(
                         config, listener, _ -> server, side, progress, clock, timer, threads);
@@ -48,5 +51,20 @@ public final class TestSession implements AutoCloseable {
         timer.shutdownNow();
         threads.shutdownNow();
         await().pollDelay(Duration.ZERO).until(threads::isTerminated);
+    }
+
+    /** A batch that no suspension cancels. */
+    public static BatchSource batch(List<Command> commands) {
+        return new BatchSource() {
+            @Override
+            public int count() {
+                return commands.size();
+            }
+
+            @Override
+            public void addTo(SubmitRequest.Builder request) {
+                request.addAllCommands(commands);
+            }
+        };
     }
 }

@@ -210,7 +210,7 @@ class NamespaceWriterTest {
         server.evict();
         // So it learns of the eviction.
         var batch = List.of(CommandCodec.encode(create("refused")));
-        assertThrows(FsException.class, () -> session.submit(batch, _ -> {}));
+        assertThrows(FsException.class, () -> session.submit(TestSession.batch(batch), _ -> {}));
         assertEquals(before + 2, session.id());
         arrives.complete(true);
         assertTrue(lost.contains(second), "fsync(2) reports it");

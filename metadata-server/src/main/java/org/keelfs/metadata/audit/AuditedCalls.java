@@ -58,6 +58,8 @@ public final class AuditedCalls {
                     RpcMethod.ACQUIRE_LEASE,
                     RpcMethod.ACQUIRE_LEASES,
                     RpcMethod.RECLAIM_LEASES,
+                    RpcMethod.BEGIN_RESUME,
+                    RpcMethod.RESUME,
                     RpcMethod.RETURN_LEASE,
                     RpcMethod.RETURN_LEASES,
                     RpcMethod.SEALED,

@@ -5,6 +5,7 @@ import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Evicted;
 import org.keelfs.namespace.Orphans;
 import org.keelfs.namespace.SessionRow;
+import org.keelfs.namespace.Suspensions;
 import org.keelfs.namespace.Tables;
 
 /**
@@ -33,6 +34,7 @@ public record EndSessionCommand(SessionId session, boolean evicted)
             Evicted.evict(tables, row);
         } else {
             tables.deleteSession(session);
+            Suspensions.onEnded(tables, row);
         }
         var _ = Orphans.releasePins(tables, session, ROWS_MAX);
         return true;

@@ -43,7 +43,8 @@ public record OpenSessionCommand(
                                 0,
                                 InodePool.EMPTY.refilled(tables).refilled(tables),
                                 leaseTermMs,
-                                rights);
+                                rights,
+                                SessionRow.LastSuspension.NONE);
                 tables.putSession(session);
                 QuotaBound.countSessions(tables, row.id());
                 return new NewSession(session, row);

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.audit.CommandTrail;
 import org.keelfs.base.Errno;
@@ -12,12 +13,16 @@ import org.keelfs.base.Invariant;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
 import org.keelfs.metadata.log.Submitted;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.CommandGate;
 import org.keelfs.namespace.CommandQueue;
+import org.keelfs.namespace.CreateCommand;
+import org.keelfs.namespace.EarlyChunks;
 import org.keelfs.namespace.InodePool;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.Origin;
+import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.wire.CommandCodec;
@@ -33,6 +38,7 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
  * @param commands up to {@link CommandQueue#BATCH_COMMANDS_MAX}
  * @param acknowledgedSequence the client has all answers up to here, so they are deleted
  * @param stamp for the audit log, which gets the commands in the same write
+ * @param replay for commands from before a suspension, else null
  */
 public record SubmitCommand(
         SessionId session,
@@ -40,7 +46,8 @@ public record SubmitCommand(
         List<IssuedCommand> commands,
         long acknowledgedSequence,
         AuditStamp stamp,
-        CommandObserver observer)
+        CommandObserver observer,
+        @Nullable Replay replay)
         implements MetadataCommand<List<CommandResult>> {
     /**
      * Answers that one record deletes. A command that waited for long can keep a great many. Each
@@ -65,7 +72,14 @@ public record SubmitCommand(
             List<IssuedCommand> commands,
             long acknowledgedSequence,
             AuditStamp stamp) {
-        this(session, firstSequence, commands, acknowledgedSequence, stamp, CommandObserver.NONE);
+        this(
+                session,
+                firstSequence,
+                commands,
+                acknowledgedSequence,
+                stamp,
+                CommandObserver.NONE,
+                null);
     }
 
     /** Submits all commands: in one record, or in several if their rows are very long. */
@@ -88,7 +102,8 @@ public record SubmitCommand(
                                     rest,
                                     acknowledgedSequence,
                                     stamp,
-                                    observer));
+                                    observer,
+                                    replay));
         }
         Invariant.check(last.isDone(), "the log applies a command at once");
         return last;
@@ -108,7 +123,20 @@ public record SubmitCommand(
         long sequence = firstSequence;
         var trail = new CommandTrail(tables, row);
         for (IssuedCommand issued : commands) {
-            results.add(answer(tables, row, sequence++, issued, trail));
+            boolean admitted = replay == null || replay.admits(issued.command());
+            results.add(
+                    answer(
+                            tables,
+                            row,
+                            sequence++,
+                            admitted ? issued : issued.withRefusal(Errno.EIO),
+                            trail));
+            if (replay != null && results.getLast().getErrno() != 0) {
+                replay.onFailed(issued.command());
+                if (issued.command() instanceof CreateCommand create) {
+                    EarlyChunks.abandon(tables, session, new InodeId(create.inode()));
+                }
+            }
             if (tables.heldBytes() >= RECORD_BYTES) {
                 break;
             }

@@ -7,6 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Clock;
@@ -71,7 +72,21 @@ public final class LeaseDriver implements LeaseEffects {
 
         /** Records that the session is over, then runs {@code done} on the service's executor. */
         void evict(SessionId session, String why, Runnable done);
+
+        /**
+         * Records that the session is suspended, then runs {@code done} on the service's executor.
+         */
+        void suspend(SessionId session, String why, Consumer<RecordedSuspension> done);
+
+        /** {@link LeaseEffects#excuses}. */
+        default boolean excuses(
+                SessionId session, InodeId inode, boolean progressed, long waitedNs) {
+            return progressed;
+        }
     }
+
+    /** The numbers of {@link LeaseTable#onSuspended}. */
+    public record RecordedSuspension(long epoch, long incarnation) {}
 
     /** One recall. */
     public record Recalled(Leasable object, long generation, LeaseMode keep) {}
@@ -226,6 +241,19 @@ public final class LeaseDriver implements LeaseEffects {
         return table.isOpen(session);
     }
 
+    /** The table, for questions and for inputs without effects. */
+    public LeaseTable table() {
+        return table;
+    }
+
+    /** {@link LeaseTable#onBeginResume}. */
+    public void beginResume(SessionId session, List<LeaseNeed> needs, CallWaiter waiter) {
+        waiter.call().reserve((long) needs.size() * NEED_BYTES);
+        pending.put(++lastToken, waiter);
+        table.onBeginResume(lastToken, session, needs, clock.nanoTime(), this);
+        drain();
+    }
+
     public void open(SessionId session) {
         table.onOpen(session, clock.nanoTime());
     }
@@ -235,6 +263,20 @@ public final class LeaseDriver implements LeaseEffects {
         var termsNs = new LinkedHashMap<SessionId, Long>();
         onRecord.forEach(row -> termsNs.put(row.id(), row.leaseTermMs() * 1_000_000L));
         table.onRestart(termsNs, clock.nanoTime());
+        for (SessionRow row : onRecord) {
+            if (row.suspension().allowed()) {
+                table.allowSuspension(row.id(), row.suspension().epoch());
+            }
+            if (row.isSuspended()) {
+                long ageNs =
+                        Math.clamp(
+                                clock.wallNs() - row.suspension().sinceMs() * 1_000_000,
+                                0,
+                                LeaseTable.SUSPENDED_NS_MAX);
+                table.onSuspended(
+                        row.id(), row.suspension().epoch(), 0, ageNs, clock.nanoTime(), this);
+            }
+        }
     }
 
     /** Returns false when the session is over. */
@@ -338,6 +380,31 @@ public final class LeaseDriver implements LeaseEffects {
                         waiter.refused();
                     }
                 });
+    }
+
+    @Override
+    public void interrupted(long token) {
+        effects.add(
+                () -> {
+                    if (pending.remove(token) instanceof Waiter waiter) {
+                        waiter.expired();
+                    }
+                });
+    }
+
+    @Override
+    public boolean excuses(SessionId session, InodeId inode, boolean progressed, long waitedNs) {
+        return port.excuses(session, inode, progressed, waitedNs);
+    }
+
+    @Override
+    public void suspend(SessionId session, String why) {
+        effects.add(() -> port.suspend(session, why, recorded -> onSuspended(session, recorded)));
+    }
+
+    private void onSuspended(SessionId session, RecordedSuspension recorded) {
+        table.onSuspended(session, recorded.epoch, recorded.incarnation, 0, clock.nanoTime(), this);
+        drain();
     }
 
     @Override

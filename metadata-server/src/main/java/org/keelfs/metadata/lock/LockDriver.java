@@ -39,22 +39,20 @@ public final class LockDriver implements LockEffects {
     private final LockTable table;
     private final Sessions sessions;
     private final Clock clock;
-    private final long incarnation;
 
-    public LockDriver(LockTable table, Sessions sessions, Clock clock, long incarnation) {
+    public LockDriver(LockTable table, Sessions sessions, Clock clock) {
         this.table = table;
         this.sessions = sessions;
         this.clock = clock;
-        this.incarnation = incarnation;
     }
 
-    public void request(RpcRequest rpc, Session session, LockRequest request) {
+    /**
+     * Answers a request.
+     *
+     * @param incarnation of the server, as the session sees it
+     */
+    public void request(RpcRequest rpc, Session session, LockRequest request, long incarnation) {
         LockOp op = decoded(request);
-        if (request.getServerIncarnation() != 0 && request.getServerIncarnation() != incarnation) {
-            rpc.fail(RpcStatus.BUSY, "the metadata server has restarted once more");
-            return;
-        }
-
         LockAnswer answer =
                 table.onRequest(
                         session.id(),
@@ -71,7 +69,7 @@ public final class LockDriver implements LockEffects {
     }
 
     /** The session has no right to lock this file. Its program gets ENOLCK. */
-    public void refuse(RpcRequest rpc, LockRequest request) {
+    public void refuse(RpcRequest rpc, LockRequest request, long incarnation) {
         LockStatus status = request.hasReclaim() ? LockStatus.LOCK_LOST : LockStatus.LOCK_TOO_MANY;
         rpc.reply(
                 LockReply.newBuilder().setStatus(status).setServerIncarnation(incarnation).build());
@@ -88,6 +86,21 @@ public final class LockDriver implements LockEffects {
     /** The end of the session is recorded. */
     public void sessionEnded(SessionId session) {
         table.onSessionEnd(session, this);
+    }
+
+    /** {@link LockTable#onSuspended}. */
+    public void suspended(SessionId session) {
+        table.onSuspended(session, this);
+    }
+
+    /** {@link LockTable#onResumed}. */
+    public void resumed(SessionId session) {
+        table.onResumed(session, clock.nanoTime(), this);
+    }
+
+    /** Whether the session has locks on this inode, or their delegation. */
+    public boolean holds(SessionId session, InodeId inode) {
+        return table.holders(inode).contains(session);
     }
 
     public void tick() {

@@ -15,6 +15,7 @@ import org.keelfs.report.ClusterReport;
 import org.keelfs.report.ClusterReport.Operations;
 import org.keelfs.report.Concern;
 import org.keelfs.report.QuotaReport;
+import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
 import org.keelfs.rpc.RpcStatus;
@@ -114,6 +115,7 @@ public final class Monitor implements Runnable, AutoCloseable {
         List<Concern> concerns = new ArrayList<>(new ClusterHealth(now).concerns());
         concerns.addAll(rows.auditAlerts(nowMs));
         concerns.addAll(QuotaReport.alerts(now));
+        concerns.addAll(SessionReport.alerts(now));
         concerns.addAll(LogErrorAlerts.of(now, nowMs));
         List<Alert> due = alerts.onConcerns(concerns, nowMs);
         if (!due.isEmpty()) {

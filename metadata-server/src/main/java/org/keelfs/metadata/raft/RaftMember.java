@@ -39,6 +39,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.storage.RaftStorage.StartupOption;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.metadata.store.StoreBudget;
+import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.namespace.Tables;
 import org.keelfs.replication.SlowLeaderDetector;
 import org.keelfs.tables.proto.Rows.LogEntry;
@@ -285,6 +286,7 @@ public final class RaftMember implements AutoCloseable {
             return status.setLeader(division.getInfo().isLeader())
                     .setDiskFull(setup.isDiskFull().getAsBoolean())
                     .setSyncMs(setup.syncMs().getAsInt())
+                    .setFormat(MetadataFormat.NEWEST)
                     .setLastErrorMs(setup.lastErrorMs().getAsLong())
                     .build();
         }
@@ -299,6 +301,7 @@ public final class RaftMember implements AutoCloseable {
                 .setLagEntries(Math.max(0, lag))
                 .setDiskFull(state.getDiskFull())
                 .setSyncMs(state.getSyncMs())
+                .setFormat(state.getFormat())
                 .setHeapMib(
                         heard != null && state.getHeapMib() == 0
                                 ? FIXED_HEAP_MIB

@@ -26,6 +26,7 @@ import org.keelfs.namespace.NodeRow;
 import org.keelfs.namespace.PackTotals;
 import org.keelfs.namespace.Restores;
 import org.keelfs.namespace.VolumeRow;
+import org.keelfs.report.SessionReport;
 import org.keelfs.rpc.RpcPeer;
 import org.keelfs.wire.MessageLimits;
 import org.keelfs.wire.proto.MetadataProto.MountStatus;
@@ -98,6 +99,7 @@ public final class ClusterStatus {
                 tables ->
                         reply.setInodes(tables.counter(Counter.LIVE_INODES))
                                 .setRestored(Restores.isPending(tables))
+                                .setFormat((int) tables.counter(Counter.FORMAT))
                                 .setMissingChunks(
                                         tables.missingAfter(0, MessageLimits.GARBAGE_COUNTED_MAX)
                                                 .size())
@@ -135,7 +137,10 @@ public final class ClusterStatus {
         var bytes = new AtomicInteger();
         sessions.all().stream()
                 .map(session -> mount(session, now))
-                .sorted(Comparator.comparingLong(ClusterStatus::traffic).reversed())
+                .sorted(
+                        Comparator.comparing(SessionReport::isNotable)
+                                .thenComparingLong(ClusterStatus::traffic)
+                                .reversed())
                 .limit(MessageLimits.MOUNTS_SHOWN_MAX)
                 .takeWhile(
                         mount ->
@@ -152,7 +157,7 @@ public final class ClusterStatus {
         for (Session session : sessions.all()) {
             for (int number : session.activity().unreachableNodes()) {
                 NodeStatus.Builder node = byNumber.get(number);
-                if (node != null && session.peer() != null) {
+                if (node != null && session.peer() != null && !leases.isSuspended(session.id())) {
                     node.setCutOffMounts(node.getCutOffMounts() + 1)
                             .setCutOffMount(
                                     withNames
@@ -247,6 +252,8 @@ public final class ClusterStatus {
         return session.activity()
                 .status()
                 .setSession(session.id().value())
+                .setSuspended(leases.isSuspended(session.id()))
+                .setRecallMs(leases.recalledNs(session.id(), nowNs) / 1_000_000)
                 .setVolume(volume == null ? "" : volume.name())
                 .setAddress(peer == null ? "" : String.valueOf(peer.address()))
                 .setSilentMs(leases.silentNs(session.id(), nowNs) / 1_000_000)

@@ -39,6 +39,7 @@ public final class MetadataService implements RpcHandler {
                     RpcMethod.VOLUME_PASSWD,
                     RpcMethod.VOLUME_REMOVE,
                     RpcMethod.REMOVE_NODE,
+                    RpcMethod.EVICT_SESSION,
                     RpcMethod.CHANGE_NODE);
 
     /** These calls report on the nodes, also on those that are dead. */

@@ -57,6 +57,7 @@ public record MountService(
         SubmitService submits,
         Layouts layouts,
         LockDriver locks,
+        ResumeService resumes,
         ObjIntConsumer<RpcRequest> statfs) {
     private interface SessionCall<M> {
         void answer(RpcRequest rpc, Session session, M request);
@@ -69,6 +70,7 @@ public record MountService(
         routes.add(RpcMethod.CLOSE_SESSION, CloseSessionRequest.parser(), sessions::close);
         routes.add(RpcMethod.RECLAIM_LEASES, ReclaimLeasesRequest.parser(), this::reclaim);
         addReads(routes);
+        resumes.addTo(routes);
 
         add(
                 routes,
@@ -101,7 +103,7 @@ public record MountService(
                 SealedRequest.parser(),
                 SealedRequest::getSession,
                 this::sealed);
-        add(routes, RpcMethod.LOCK, LockRequest.parser(), LockRequest::getSession, this::lock);
+        routes.add(RpcMethod.LOCK, LockRequest.parser(), this::lock);
         add(
                 routes,
                 RpcMethod.STATFS,
@@ -160,24 +162,40 @@ public record MountService(
     }
 
     private void reclaim(RpcRequest rpc, ReclaimLeasesRequest request) {
-        sessions.requireAsked(request.getServerIncarnation());
-        reads.reclaim(rpc, sessions.require(rpc, request.getSession()), request);
+        Session session = sessions.requireReclaiming(rpc, request.getSession());
+        sessions.requireAsked(request.getSession(), request.getServerIncarnation());
+        if (resumes.isResuming(session)) {
+            resumes.judge(rpc, session, request);
+        } else {
+            reads.reclaim(rpc, session, request);
+        }
     }
 
     /** A file that a mount has just made may have no row yet. */
-    private void lock(RpcRequest rpc, Session session, LockRequest request) {
+    private void lock(RpcRequest rpc, LockRequest request) {
+        Session session =
+                request.hasReclaim()
+                        ? sessions.requireReclaiming(rpc, request.getSession())
+                        : sessions.require(rpc, request.getSession());
+        if (request.getServerIncarnation() != 0) {
+            sessions.requireAsked(request.getSession(), request.getServerIncarnation());
+        }
         var inode = new InodeId(request.getInode());
         if (log.read(t -> NamespaceReads.isOfOtherVolume(t, session.volume(), inode))) {
             throw new RpcException(RpcStatus.REFUSED, inode + " is in another volume");
         }
         // A session that has lost its right can still give its locks up.
         boolean takes = request.hasLock() || request.hasTest() || request.hasReclaim();
-        if (takes
-                && session.rights().isLimited()
-                && gate.refusalOrEarly(session, inode, Use.READ) != null) {
-            locks.refuse(rpc, request);
-        } else {
-            locks.request(rpc, session, request);
+        boolean forbidden =
+                takes
+                        && session.rights().isLimited()
+                        && gate.refusalOrEarly(session, inode, Use.READ) != null;
+        long incarnation = sessions.incarnationOf(session.id());
+        if (forbidden || resumes.hasLostLocks(session, inode)) {
+            locks.refuse(rpc, request, incarnation);
+        } else if (!request.hasLock()
+                || resumes.isStampedElse(rpc, inode, () -> lock(rpc, request))) {
+            locks.request(rpc, session, request, incarnation);
         }
     }
 

@@ -8,15 +8,22 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import org.keelfs.base.Clock;
 import org.keelfs.base.ThrottledLog;
+import org.keelfs.layout.Epochs;
 import org.keelfs.metadata.command.EndSessionCommand;
+import org.keelfs.metadata.command.SuspendCommand;
 import org.keelfs.metadata.gc.RemovalDriver;
 import org.keelfs.metadata.lease.LeaseDriver;
 import org.keelfs.metadata.lock.LockDriver;
 import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
 import org.keelfs.metadata.nodes.MissedWriteTracker;
+import org.keelfs.metadata.nodes.NodeTable;
 import org.keelfs.metadata.session.Sessions;
 import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
 import org.keelfs.model.Leasable;
 import org.keelfs.model.SessionId;
 import org.keelfs.namespace.Evicted;
@@ -29,7 +36,10 @@ import org.keelfs.wire.proto.MetadataProto.RecallRequest;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Ends sessions, and sends them the recalls of the leases. Confined to the service's executor. */
+/**
+ * Suspends and ends sessions, and sends them the recalls of the leases. Confined to the service's
+ * executor.
+ */
 public final class SessionEnds implements LeaseDriver.Port {
     private static final Logger LOG = LoggerFactory.getLogger(SessionEnds.class);
 
@@ -37,6 +47,9 @@ public final class SessionEnds implements LeaseDriver.Port {
             new ThrottledLog(System::nanoTime, TimeUnit.SECONDS.toNanos(5), LOG::warn);
     private final MetadataLog log;
     private final Executor executor;
+    private final Clock clock;
+    private final Epochs epochs;
+    private final RecallExcuses excuses;
     private final Sessions sessions;
     private final LockDriver locks;
     private final RemovalDriver removals;
@@ -51,15 +64,19 @@ public final class SessionEnds implements LeaseDriver.Port {
     private boolean anyEvicted;
 
     public SessionEnds(
-            MetadataLog log,
-            Executor executor,
+            ServiceContext context,
+            Epochs epochs,
+            NodeTable nodes,
             Sessions sessions,
             LockDriver locks,
             RemovalDriver removals,
             MissedWriteTracker missedWrites) {
         this.missedWrites = missedWrites;
-        this.log = log;
-        this.executor = executor;
+        this.log = context.log();
+        this.executor = context.executor();
+        this.clock = context.clock();
+        this.epochs = epochs;
+        this.excuses = new RecallExcuses(context, nodes);
         this.sessions = sessions;
         this.locks = locks;
         this.removals = removals;
@@ -135,6 +152,42 @@ public final class SessionEnds implements LeaseDriver.Port {
                 peer.tell(RpcMethod.RECALL, request.build());
             }
         }
+    }
+
+    @Override
+    public boolean excuses(SessionId id, InodeId inode, boolean progressed, long waitedNs) {
+        return sessions.find(id) instanceof Session session
+                && excuses.hold(session, inode, progressed, waitedNs);
+    }
+
+    @Override
+    public void suspend(SessionId id, String why, Consumer<LeaseDriver.RecordedSuspension> done) {
+        Session session = sessions.find(id);
+        LOG.warn(
+                "Session {} ({}) is suspended: {}",
+                id,
+                session == null ? "gone" : session.description(),
+                why);
+        missedWrites.onEvicted(id, session != null && session.peer() != null);
+        anyEvicted = true;
+        long _ = epochs.draw(); // The first epoch of a term is the incarnation of the server.
+        long fresh = epochs.draw();
+        var _ =
+                log.submitSynced(new SuspendCommand(id, fresh, clock.wallNs() / 1_000_000))
+                        .whenCompleteAsync(
+                                (epoch, failure) -> {
+                                    if (failure != null) {
+                                        LOG.error(
+                                                "The suspension of session {} is not recorded",
+                                                id,
+                                                failure);
+                                    } else if (sessions.find(id) != null) {
+                                        locks.suspended(id);
+                                        done.accept(
+                                                new LeaseDriver.RecordedSuspension(epoch, fresh));
+                                    }
+                                },
+                                executor);
     }
 
     @Override

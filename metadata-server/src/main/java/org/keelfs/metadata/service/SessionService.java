@@ -30,6 +30,8 @@ import org.keelfs.metadata.session.Sessions.Session;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionId;
 import org.keelfs.model.SessionRights;
+import org.keelfs.namespace.MetadataFormat;
+import org.keelfs.namespace.Suspensions;
 import org.keelfs.namespace.VolumeRow;
 import org.keelfs.rpc.RpcException;
 import org.keelfs.rpc.RpcMethod;
@@ -195,7 +197,7 @@ public final class SessionService {
             if (sessions.find(old.id()) == null) {
                 continue; // The session ended meanwhile.
             }
-            gone.add(ends.onReplaced(old.id(), leases.isOpen(old.id())));
+            gone.add(ends.onReplaced(old.id(), leases.table().isActive(old.id())));
             leases.evictNow(old.id(), "its mount has started again");
         }
         var _ =
@@ -222,6 +224,7 @@ public final class SessionService {
             RpcRequest rpc, OpenSessionRequest request) {
         ByteString subject = rpc.peer().subject();
         if (!sessions.reserve(subject)) {
+            makeRoom(subject);
             throw new FsException(
                     org.keelfs.base.Errno.EBUSY,
                     rpc.peer().commonName()
@@ -246,6 +249,19 @@ public final class SessionService {
 
     private @Nullable SessionRights rightsOf(RpcRequest rpc, VolumeRow volume) {
         return log.read(tables -> new Accounts(tables).rightsOf(rpc.peer().identity(), volume));
+    }
+
+    /**
+     * Evicts the oldest suspended session of this certificate, and lets the caller ask again. No
+     * client can end the session of another one in this way.
+     */
+    private void makeRoom(ByteString subject) {
+        for (Session old : List.copyOf(sessions.all())) {
+            if (old.subject().equals(subject) && leases.table().isSuspended(old.id())) {
+                leases.evictNow(old.id(), "its certificate has too many sessions");
+                throw new RpcException(RpcStatus.BUSY, "a suspended session makes room");
+            }
+        }
     }
 
     private void onOpened(RpcRequest rpc, OpenSessionCommand.NewSession opened) {
@@ -303,11 +319,22 @@ public final class SessionService {
     /** A renewal over a second connection must not draw the recalls to it. */
     private Session renewed(RpcRequest rpc, RenewRequest request) {
         long id = request.getSession();
-        return request.getAside() ? sessions.require(id, rpc.peer()) : require(rpc, id);
+        return request.getAside() ? sessions.require(id, rpc.peer()) : requireOpen(rpc, id);
     }
 
-    /** The open session of a call. Throws SESSION_GONE or REFUSED. */
+    /**
+     * The active session of a call. Throws SESSION_GONE, REFUSED, or BUSY while it is suspended.
+     */
     Session require(RpcRequest rpc, long id) {
+        Session session = requireOpen(rpc, id);
+        if (!leases.table().isActive(session.id())) {
+            throw new RpcException(RpcStatus.BUSY, "the session is suspended");
+        }
+        return session;
+    }
+
+    /** The same for a call that a suspended session may make. */
+    Session requireOpen(RpcRequest rpc, long id) {
         Session session = sessions.require(id, rpc.peer());
         if (!leases.isOpen(session.id())) {
             throw new RpcException(RpcStatus.SESSION_GONE, "session " + id + " is over");
@@ -317,12 +344,32 @@ public final class SessionService {
     }
 
     /**
-     * Refuses a call that was sent to an earlier start of this server. The mount has to reclaim all
-     * its leases from this start.
+     * Refuses a call that was sent before a restart of this server, or before a suspension. The
+     * mount has to reclaim all its leases first.
      */
-    void requireAsked(long asked) {
-        if (asked != incarnation) {
+    void requireAsked(long session, long asked) {
+        if (asked != incarnationOf(new SessionId(session))) {
             throw new RpcException(RpcStatus.BUSY, "the metadata server has restarted once more");
+        }
+    }
+
+    /** The session of a reclaim: one that is active, or resumes. */
+    Session requireReclaiming(RpcRequest rpc, long id) {
+        return leases.table().isResuming(new SessionId(id))
+                ? requireOpen(rpc, id)
+                : require(rpc, id);
+    }
+
+    /** {@link org.keelfs.lease.LeaseTable#incarnation}. */
+    long incarnationOf(SessionId session) {
+        return leases.table().incarnation(session, incarnation);
+    }
+
+    /** A mount says so with each renewal, because its session may be older than the format. */
+    private void allowSuspension(SessionId id) {
+        if (!leases.table().isResumable(id) && log.read(MetadataFormat::isNewest)) {
+            var _ = log.submit(tables -> Suspensions.allow(tables, id));
+            leases.table().allowSuspension(id, 0);
         }
     }
 
@@ -350,8 +397,15 @@ public final class SessionService {
         session.onKeys(request.getReport().getKeyGeneration(), clock.nanoTime());
         boolean reclaimed = request.getReclaimedIncarnation() == incarnation;
         if (!leases.renew(session.id(), request.getProgress(), reclaimed)) {
-            rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+            if (leases.isOpen(session.id())) {
+                rpc.fail(RpcStatus.BUSY, "the session is suspended");
+            } else {
+                rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+            }
             return;
+        }
+        if (request.getResumable()) {
+            allowSuspension(session.id());
         }
         layouts.resumeParked();
         var reply =
@@ -360,7 +414,8 @@ public final class SessionService {
                         .setKeys(newestKeys(rpc, session, request.getReport().getKeyGeneration()))
                         .setServerTimeMs(serverTimeMs())
                         .setDiskFull(disk.isFull())
-                        .setServerIncarnation(incarnation)
+                        .setServerIncarnation(incarnationOf(session.id()))
+                        .setSuspended(!leases.table().isActive(session.id()))
                         .build();
         CallAnswers.send(rpc, recorded.thenApply(_ -> reply));
     }
@@ -379,7 +434,7 @@ public final class SessionService {
     }
 
     void close(RpcRequest rpc, CloseSessionRequest request) {
-        notePackRun(rpc, require(rpc, request.getSession()), request.getReport());
+        notePackRun(rpc, requireOpen(rpc, request.getSession()), request.getReport());
         var _ = ends.onMissedWrites(request.getReport()); // The session's end is synced behind it.
         SessionId id = new SessionId(request.getSession());
         CallAnswers.send(

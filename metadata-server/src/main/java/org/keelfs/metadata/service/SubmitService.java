@@ -40,6 +40,7 @@ import org.keelfs.namespace.InodeRow;
 import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.NamespaceReads;
+import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.Tables;
 import org.keelfs.rpc.RpcException;
@@ -127,6 +128,18 @@ public final class SubmitService {
                 commands.add(CommandCodec.decode(command));
             }
         }
+
+        /**
+         * The mount has lost the leases of these commands, and asks only for their recorded
+         * answers.
+         */
+        void cancel() {
+            for (int place : request.getCancelledList()) {
+                if (place >= 0 && place < commands.size()) {
+                    commands.set(place, commands.get(place).withRefusal(Errno.EIO));
+                }
+            }
+        }
     }
 
     /** Commands applied since the start. */
@@ -138,7 +151,8 @@ public final class SubmitService {
         if (disk.holdsBack(request)) {
             throw new RpcException(RpcStatus.BUSY, "the disk of the metadata server is full");
         }
-        if (request.getServerIncarnation() != incarnation) {
+        if (request.getServerIncarnation()
+                != leases.table().incarnation(session.id(), incarnation)) {
             rpc.fail(RpcStatus.BUSY, "the metadata server has restarted: reclaim the leases first");
             return;
         }
@@ -170,6 +184,7 @@ public final class SubmitService {
                 batch,
                 () -> {
                     gate.screen(session, batch.commands);
+                    batch.cancel();
                     clear(batch);
                 });
     }
@@ -348,6 +363,12 @@ public final class SubmitService {
      * command wait too: their answers rest on earlier records.
      */
     private void apply(Batch batch) {
+        if (isOutdated(batch)) {
+            end(batch);
+            failOutdated(batch);
+            release(batch);
+            return;
+        }
         var stamp =
                 new AuditStamp(batch.rpc.callerName(), clock.wallNs() / 1_000_000, disk.isFull());
         CommandObserver observer = watches.observer(batch.session.volume(), stamp);
@@ -358,7 +379,8 @@ public final class SubmitService {
                         batch.commands,
                         batch.request.getAcknowledgedSequence(),
                         stamp,
-                        observer);
+                        observer,
+                        batch.request.getReplay() ? new Replay() : null);
         var applied = command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {
@@ -382,13 +404,29 @@ public final class SubmitService {
     private void onDurable(
             Batch batch, Submitted<List<CommandResult>> done, @Nullable Throwable failure) {
         end(batch);
-        if (failure == null) {
+        if (isOutdated(batch)) {
+            failOutdated(batch);
+        } else if (failure == null) {
             batch.rpc.reply(reply(batch, done));
             dropLeasesOfRemoved(batch);
         } else {
             fail(batch, failure);
         }
         release(batch);
+    }
+
+    /** Whether the session was suspended since the batch came, or is about to be. */
+    private boolean isOutdated(Batch batch) {
+        SessionId id = batch.session.id();
+        return leases.isOpen(id)
+                && (!leases.table().isActive(id)
+                        || leases.table().incarnation(id, incarnation)
+                                != batch.request.getServerIncarnation());
+    }
+
+    /** BUSY would tell the mount that nothing was applied. */
+    private static void failOutdated(Batch batch) {
+        batch.rpc.fail(RpcStatus.CANCELLED, "the session is suspended");
     }
 
     /** The mount forgets the lease of an inode that it has removed, and never returns it. */

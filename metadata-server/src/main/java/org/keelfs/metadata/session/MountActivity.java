@@ -118,6 +118,7 @@ public final class MountActivity {
                 .setDirectory(last.getDirectory())
                 .setVersion(last.getVersion())
                 .setNetwork(last.getNetwork())
+                .setConflicts(last.getConflicts())
                 .addAllOperations(rates)
                 .addAllWaits(last.getWaitsList())
                 .setClockAheadMs(clock.aheadMs())

@@ -3,16 +3,21 @@ package org.keelfs.metadata.snapshot;
 import com.google.protobuf.MessageLite;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.layout.Epochs;
 import org.keelfs.lease.LeaseTable;
+import org.keelfs.metadata.gc.Fencer;
 import org.keelfs.metadata.layout.Layouts;
 import org.keelfs.metadata.log.MetadataCommand;
 import org.keelfs.metadata.log.MetadataLog;
@@ -34,8 +39,8 @@ import org.keelfs.wire.proto.SnapshotProto.YieldRequest;
 
 /**
  * Makes snapshots in three steps: mounts sync, writers yield while layouts are held back, and one
- * record makes the snapshot. No lease is recalled, and no mount is evicted. Confined to the
- * service's executor.
+ * record makes the snapshot. No lease is recalled, and no mount is evicted. A silent mount is
+ * suspended. Confined to the service's executor.
  */
 public final class SnapshotMaker {
     /** A mount answers a sync earlier, also if it has not stored everything. */
@@ -50,6 +55,10 @@ public final class SnapshotMaker {
     private final LeaseTable leases;
     private final Layouts layouts;
     private final Set<Integer> making = new HashSet<>();
+    private final DeviceFences devices;
+
+    /** When sessions were asked in vain that can be suspended. */
+    private final Map<Session, Long> unansweredNs = new HashMap<>();
 
     /**
      * A new snapshot.
@@ -73,7 +82,13 @@ public final class SnapshotMaker {
      * @param sessions with those of earlier terms
      */
     public SnapshotMaker(
-            ServiceContext context, Sessions sessions, LeaseTable leases, Layouts layouts) {
+            ServiceContext context,
+            Sessions sessions,
+            LeaseTable leases,
+            Layouts layouts,
+            Epochs epochs,
+            Fencer fencer) {
+        this.devices = new DeviceFences(context, epochs, fencer);
         this.context = context;
         this.log = context.log();
         this.sessions = sessions;
@@ -91,7 +106,8 @@ public final class SnapshotMaker {
      * @param call not empty: a snapshot with the same value is the answer
      * @throws RpcException BUSY while mounts reclaim their leases, or another snapshot is being
      *     made
-     * @throws FsException for a bad name. The future fails with EBUSY if a writing mount is silent
+     * @throws FsException for a bad name. The future fails with EBUSY if a writing client is silent
+     *     and cannot be suspended, and with BUSY until it is suspended
      */
     public CompletableFuture<MadeSnapshot> create(
             int volume, String name, byte[] call, boolean scheduled) {
@@ -109,6 +125,14 @@ public final class SnapshotMaker {
             }
         }
         var _ = log.read(tables -> CreateSnapshotCommand.check(tables, volume, name));
+        unansweredNs
+                .entrySet()
+                .removeIf(asked -> !awaitsSuspension(asked.getKey(), asked.getValue()));
+        for (Session silent : unansweredNs.keySet()) {
+            if (silent.volume() == volume) {
+                throw suspensionPending(silent);
+            }
+        }
         making.add(volume);
         List<String> unsynced = new ArrayList<>();
         return forEachWriter(volume, session -> sync(session, unsynced))
@@ -123,7 +147,15 @@ public final class SnapshotMaker {
                                                         volume, number, name, nowMs, false,
                                                         scheduled, call)),
                         context.executor())
-                .thenApply(row -> new MadeSnapshot(row, unsynced))
+                .thenApplyAsync(
+                        row ->
+                                new MadeSnapshot(
+                                        row,
+                                        Stream.concat(
+                                                        unsynced.stream(),
+                                                        suspended(volume).map(Session::description))
+                                                .toList()),
+                        context.executor())
                 .whenCompleteAsync((_, _) -> making.remove(volume), context.executor());
     }
 
@@ -140,9 +172,40 @@ public final class SnapshotMaker {
                 });
     }
 
+    private Stream<Session> suspended(int volume) {
+        return sessions.all().stream()
+                .filter(
+                        session ->
+                                session.volume() == volume
+                                        && session.rights().role() != VolumeRole.READER
+                                        && leases.isSuspended(session.id()));
+    }
+
+    /**
+     * Whether a session was silent since this time, and will be suspended at the end of its term.
+     */
+    private boolean awaitsSuspension(Session session, long askedNs) {
+        long nowNs = context.clock().nanoTime();
+        return leases.isResumable(session.id())
+                && layouts.table().mayWrite(session.id())
+                && leases.silentNs(session.id(), nowNs) >= nowNs - askedNs;
+    }
+
+    /** The caller asks again. No layout is held back meanwhile. */
+    private static RpcException suspensionPending(Session silent) {
+        return new RpcException(
+                RpcStatus.BUSY,
+                silent.description() + " is silent, and its leases have not run out yet");
+    }
+
     /** Only the outcome of the record ends the hold. */
     private CompletableFuture<SnapshotRow> record(int volume, LongFunction<SnapshotRow> rowAt) {
         layouts.table().hold(volume);
+        long suspendedAt =
+                suspended(volume)
+                        .mapToLong(session -> leases.suspendedAt(session.id()))
+                        .max()
+                        .orElse(0);
         List<SessionId> yielded = new ArrayList<>();
         return forEachWriter(
                         volume,
@@ -153,6 +216,7 @@ public final class SnapshotMaker {
                                         YieldRequest.getDefaultInstance(),
                                         YIELD_TIMEOUT_MS,
                                         _ -> yielded.add(session.id())))
+                .thenComposeAsync(_ -> devices.fence(volume, suspendedAt), context.executor())
                 .thenComposeAsync(
                         _ ->
                                 log.submitSynced(
@@ -192,6 +256,10 @@ public final class SnapshotMaker {
             MessageLite request,
             long timeoutMs,
             Consumer<RpcReply> onAnswer) {
+        long askedNs = context.clock().nanoTime();
+        if (leases.isResumable(session.id())) {
+            leases.onWanted(session.id(), askedNs);
+        }
         RpcPeer peer = session.peer();
         String mount = session.description();
         CompletableFuture<RpcReply> call =
@@ -202,6 +270,11 @@ public final class SnapshotMaker {
         return call.handleAsync(
                 (reply, _) -> {
                     if (reply == null) {
+                        if (leases.isSuspended(session.id())
+                                || awaitsSuspension(session, askedNs)) {
+                            unansweredNs.put(session, askedNs);
+                            throw suspensionPending(session);
+                        }
                         FsException.require(
                                 !leases.isOpen(session.id()),
                                 Errno.EBUSY,

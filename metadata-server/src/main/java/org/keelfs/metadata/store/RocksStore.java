@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Plural;
+import org.keelfs.namespace.MetadataFormat;
 import org.keelfs.namespace.Tables;
 import org.keelfs.replication.Applier;
 import org.keelfs.tables.Family;
@@ -93,6 +94,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
     private final List<AbstractImmutableNativeReference> owned = new ArrayList<>();
     private final List<ColumnFamilyHandle> handles = new ArrayList<>();
     private final RocksDB db;
+    private final Path home;
     private final WriteOptions unsynced;
     private final KeySpace committed;
     private final Tables tables;
@@ -102,6 +104,7 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
     private volatile long records;
 
     private RocksStore(Path directory, StoreBudget budget) {
+        home = directory;
         DBOptions options = options(budget);
         ColumnFamilyOptions familyOptions = familyOptions(budget);
         List<ColumnFamilyDescriptor> descriptors = new ArrayList<>();
@@ -325,10 +328,22 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
 
     private void add(WriteBatch batch, Family family, byte[] key, byte @Nullable [] value)
             throws RocksDBException {
+        if (StoredTables.isFormatKey(family, key)) {
+            raiseFormat();
+        }
         if (value == null) {
             batch.delete(handle(family), key);
         } else {
             batch.put(handle(family), key, value);
+        }
+    }
+
+    /** The file comes before the rows, so that the last release never opens them. */
+    private void raiseFormat() {
+        try {
+            StoreFormat.write(home, MetadataFormat.NEWEST);
+        } catch (IOException e) {
+            throw new StoreException("cannot write to the metadata store", e);
         }
     }
 
@@ -370,7 +385,9 @@ public final class RocksStore implements Applier.Target, AutoCloseable {
         } catch (RocksDBException e) {
             throw new IOException("cannot copy the metadata store: " + e.getMessage(), e);
         }
-        StoreFormat.write(directory);
+        StoreFormat.write(
+                directory,
+                MetadataFormat.isNewest(tables) ? MetadataFormat.NEWEST : MetadataFormat.OLDEST);
     }
 
     /** Reads all sorted files. A {@link StoreException} names a damaged one. */

@@ -4,18 +4,17 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.keelfs.base.AtomicFile;
+import org.keelfs.namespace.MetadataFormat;
 
 /**
  * The format number of the metadata store, as text in a small file beside the database. The file is
  * synced before the database is created, and is checked before the database is opened.
  */
 final class StoreFormat {
-    /**
-     * Raise this number with a change of a table, a key or a row that the last release would
-     * misread, and go on reading the older format (docs/design/releases.md).
-     */
-    private static final String FORMAT = "11";
+    private static final List<String> KNOWN =
+            List.of("" + MetadataFormat.OLDEST, "" + MetadataFormat.NEWEST);
 
     private static final String NAME = "format";
 
@@ -38,15 +37,15 @@ final class StoreFormat {
                 Files.exists(file)
                         ? Files.readString(file, StandardCharsets.ISO_8859_1).strip()
                         : "";
-        if (!found.equals(FORMAT)) {
+        if (!KNOWN.contains(found)) {
             throw new StoreException(
                     "the metadata store in "
                             + directory
                             + (found.matches("[0-9]{1,9}")
                                     ? " has format " + found
                                     : " has no format number")
-                            + ", and this program reads only format "
-                            + FORMAT
+                            + ", and this program reads only the formats "
+                            + String.join(" and ", KNOWN)
                             + ": use the build of Keelfs that wrote the store");
         }
     }
@@ -57,11 +56,14 @@ final class StoreFormat {
             return;
         }
         Files.createDirectories(directory);
-        write(directory);
+        write(directory, MetadataFormat.OLDEST);
     }
 
-    static void write(Path directory) throws IOException {
-        AtomicFile.fsync(Files.writeString(directory.resolve(NAME), FORMAT + "\n"));
+    static void write(Path directory, int format) throws IOException {
+        AtomicFile.write(
+                directory.resolve(NAME),
+                (format + "\n").getBytes(StandardCharsets.US_ASCII),
+                "rw-r--r--");
         AtomicFile.fsync(directory);
     }
 }

@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -207,6 +208,14 @@ class LayoutsTest {
 
                 @Override
                 public void evict(SessionId session, String why, Runnable done) {}
+
+                @Override
+                public void suspend(
+                        SessionId session,
+                        String why,
+                        Consumer<LeaseDriver.RecordedSuspension> done) {
+                    throw new AssertionError(session + " cannot resume");
+                }
             };
 
     @BeforeEach

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -84,6 +85,12 @@ final class LeaseDriverTest {
         @Override
         public void evict(SessionId session, String why, Runnable done) {
             evicted.add(session);
+        }
+
+        @Override
+        public void suspend(
+                SessionId session, String why, Consumer<LeaseDriver.RecordedSuspension> done) {
+            throw new AssertionError(session + " cannot resume");
         }
     }
 

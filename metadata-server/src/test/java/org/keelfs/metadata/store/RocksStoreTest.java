@@ -81,7 +81,7 @@ class RocksStoreTest {
                         + directory
                         + " "
                         + reason
-                        + ", and this program reads only format 11: use the build of Keelfs that wrote the store",
+                        + ", and this program reads only the formats 11 and 12: use the build of Keelfs that wrote the store",
                 refusal.getMessage());
         assertEquals(before, files());
     }

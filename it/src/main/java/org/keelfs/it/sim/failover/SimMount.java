@@ -147,7 +147,7 @@ final class SimMount {
                         if (state.isExtendedBy(request, reply)) {
                             term.extend(askedNs, opened.getLeaseTermMs());
                         }
-                        if (state.learnIncarnation(reply.getServerIncarnation())) {
+                        if (state.learn(reply)) {
                             reclaim(reply.getServerIncarnation());
                         }
                     },
@@ -162,7 +162,7 @@ final class SimMount {
             cache.reclaim(
                     from,
                     () -> {
-                        state.reclaimedIncarnation = from;
+                        state.onReclaimed(from);
                         renew(true);
                     });
         }
@@ -210,7 +210,7 @@ final class SimMount {
             List<Command> batch = List.of(command.setTimeNs(host.wallNs()).build());
             call(
                     RpcMethod.SUBMIT,
-                    () -> state.request(sequence, batch),
+                    () -> state.request(sequence).addAllCommands(batch).build(),
                     SubmitReply.class,
                     reply -> {
                         state.commands.end(sequence);

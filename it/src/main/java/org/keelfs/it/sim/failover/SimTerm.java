@@ -42,6 +42,7 @@ import org.keelfs.metadata.service.MetadataService;
 import org.keelfs.metadata.service.MountService;
 import org.keelfs.metadata.service.NodeService;
 import org.keelfs.metadata.service.ReadService;
+import org.keelfs.metadata.service.ResumeService;
 import org.keelfs.metadata.service.ServerDisk;
 import org.keelfs.metadata.service.SessionEnds;
 import org.keelfs.metadata.service.SessionGate;
@@ -125,14 +126,14 @@ final class SimTerm implements RpcHandler {
         var table = new LeaseTable(leaseTimes(), incarnation << GENERATION_SHIFT, epochs::last);
         var issuer = new CapabilityIssuer(keys, clock, NEVER_MS);
         var lockTable = new LockTable(LockTableConfig.forHeap(1 << 28), table);
-        var locks = new LockDriver(lockTable, sessions, clock, incarnation);
+        var locks = new LockDriver(lockTable, sessions, clock);
         var removals = new RemovalDriver(log, executor);
         Consumer<NodeRow> store =
                 row -> {
                     var _ = log.submit(new PutNodeCommand(row));
                 };
         var missedWrites = new MissedWriteTracker(log, clock, table, lockTable, nodes, store);
-        var ends = new SessionEnds(log, executor, sessions, locks, removals, missedWrites);
+        var ends = new SessionEnds(context, epochs, nodes, sessions, locks, removals, missedWrites);
         var neighbours = new Neighbours(log);
         var leases = new LeaseDriver(table, clock, ends, neighbours, executor);
         var links = new NodeLinks(this::connect, nodes, ByteString.EMPTY);
@@ -169,7 +170,16 @@ final class SimTerm implements RpcHandler {
                 new SessionService(context, sessions, terms, ends, leases, layouts, DISK);
         var reads = new ReadService(log, leases, neighbours, gate);
         var routes = new RpcRoutes();
-        new MountService(log, gate, sessionService, reads, submits, layouts, locks, (_, _) -> {})
+        new MountService(
+                        log,
+                        gate,
+                        sessionService,
+                        reads,
+                        submits,
+                        layouts,
+                        locks,
+                        new ResumeService(context, gate, sessionService, leases, locks),
+                        (_, _) -> {})
                 .addTo(routes);
         new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);

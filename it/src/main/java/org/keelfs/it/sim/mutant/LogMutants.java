@@ -200,7 +200,8 @@ final class LogMutants {
                     row.acknowledgedSequence(),
                     row.pool(),
                     termMs,
-                    row.rights());
+                    row.rights(),
+                    row.suspension());
         }
     }
 

@@ -1,0 +1,90 @@
+package org.keelfs.namespace;
+
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+
+/**
+ * The rows of suspended sessions (docs/design/suspension.md). While a session is suspended, three
+ * events stamp an inode with the epoch of the newest suspension: a new version, a writer's layout,
+ * and a request for a file lock. The stamp tells a returning session of a conflict.
+ */
+public final class Suspensions {
+    private Suspensions() {}
+
+    /** The client of this session can resume. Returns whether the session is open. */
+    public static boolean allow(Tables tables, SessionId session) {
+        SessionRow row = open(tables, session);
+        if (row != null && !row.suspension().allowed()) {
+            tables.putSession(row.withSuspension(0, 0));
+        }
+        return row != null;
+    }
+
+    /**
+     * Suspends a session. A session that has not finished its resumption keeps its epoch.
+     *
+     * @param epoch a fresh one
+     * @param nowMs milliseconds since 1970
+     * @return the epoch of the suspension
+     */
+    public static long suspend(Tables tables, SessionId session, long epoch, long nowMs) {
+        SessionRow row = open(tables, session);
+        if (row == null || row.isSuspended()) {
+            return row == null ? epoch : row.suspension().epoch();
+        }
+        tables.putSession(row.withSuspension(epoch, Math.max(1, nowMs)));
+        tables.putCounter(Counter.SUSPENDED_AT, epoch);
+        return epoch;
+    }
+
+    /**
+     * Resumes a session. Returns whether it is open.
+     *
+     * @param late files that others have seen without the session's bytes. They get a new version
+     *     and ctime, which caches and backup tools go by
+     * @param nowNs nanoseconds since 1970
+     */
+    public static boolean resume(Tables tables, SessionId session, List<InodeId> late, long nowNs) {
+        SessionRow row = open(tables, session);
+        if (row == null) {
+            return false;
+        }
+        tables.putSession(row.withSuspension(row.suspension().epoch(), 0));
+        onEnded(tables, row);
+        for (InodeId id : late) {
+            if (tables.inode(id) instanceof InodeRow file) {
+                var _ =
+                        InodeEdit.of(file)
+                                .attributesChanged(Math.max(nowNs, file.attributes().ctimeNs()))
+                                .put(tables);
+            }
+        }
+        return true;
+    }
+
+    /** This row was replaced or deleted. The stamps end with the last suspension. */
+    public static void onEnded(Tables tables, SessionRow before) {
+        if (before.isSuspended() && tables.sessions().stream().noneMatch(SessionRow::isSuspended)) {
+            tables.putCounter(Counter.SUSPENDED_AT, 0);
+        }
+    }
+
+    /** Stamps an inode without a new version. Returns its present row. */
+    public static InodeRow stamp(NamespaceTables tables, InodeRow row) {
+        return row.touchedAt() < tables.counter(Counter.SUSPENDED_AT)
+                ? InodeEdit.of(row).stamp(tables).putUnseen(tables)
+                : row;
+    }
+
+    /** Whether an inode was changed, locked or removed since the suspension with this epoch. */
+    public static boolean isChanged(NamespaceTables tables, InodeId id, long epoch) {
+        return !(tables.inode(id) instanceof InodeRow row) || row.touchedAt() >= epoch;
+    }
+
+    private static @Nullable SessionRow open(Tables tables, SessionId session) {
+        SessionRow row = tables.session(session);
+        return row != null && row.state() == SessionRow.State.OPEN ? row : null;
+    }
+}

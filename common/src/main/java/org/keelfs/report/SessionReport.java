@@ -1,0 +1,80 @@
+package org.keelfs.report;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import org.keelfs.base.Plural;
+import org.keelfs.base.Printable;
+import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
+import org.keelfs.wire.proto.MetadataProto.MountStatus;
+import org.keelfs.wire.proto.MetadataProto.StatusReply;
+
+/**
+ * Suspended sessions, stuck recalls and conflicts, in words. None of them makes the cluster
+ * unhealthy.
+ */
+public final class SessionReport {
+    /** Longer than the wait for a silent mount. */
+    private static final long STUCK_MS = 15_000;
+
+    private SessionReport() {}
+
+    /** Whether {@link #lines} names this mount. */
+    public static boolean isNotable(MountStatus mount) {
+        return mount.getSuspended()
+                || mount.getRecallMs() >= STUCK_MS
+                || mount.getConflicts().getCount() > 0;
+    }
+
+    /** The lines for {@code keelfs status}. */
+    public static List<String> lines(StatusReply status) {
+        var lines = new ArrayList<String>();
+        alerts(status).forEach(alert -> lines.add(alert.text()));
+        for (MountStatus mount : status.getMountsList()) {
+            if (mount.getSuspended()) {
+                lines.add(
+                        "%s is suspended, and resumes when its host returns; if it never will: keelfs session evict %d"
+                                .formatted(name(mount), mount.getSession()));
+            } else if (mount.getRecallMs() >= STUCK_MS) {
+                lines.add(
+                        "%s has not returned a recalled lease for %s, and other mounts wait"
+                                .formatted(
+                                        name(mount),
+                                        Units.time(Duration.ofMillis(mount.getRecallMs()))));
+            }
+        }
+        if (status.getFormat() == 0) {
+            lines.add(
+                    "silent mounts are evicted, not suspended, until all metadata servers run release 0.2.0 or later");
+        }
+        return lines;
+    }
+
+    /** One alert for each mount with recent conflicts. */
+    public static List<Concern> alerts(StatusReply status) {
+        return status.getMountsList().stream()
+                .filter(mount -> mount.getConflicts().getCount() > 0)
+                .map(SessionReport::conflicts)
+                .toList();
+    }
+
+    private static Concern conflicts(MountStatus mount) {
+        ConflictsValue conflicts = mount.getConflicts();
+        String text =
+                "conflict: %s was silent, and has lost unsaved changes or locks of %s (%s%s) at %s: see its log, and lost+found"
+                        .formatted(
+                                name(mount),
+                                Plural.of(conflicts.getCount(), "file"),
+                                Printable.of(String.join(", ", conflicts.getPathsList())),
+                                conflicts.getCount() > conflicts.getPathsCount() ? ", ..." : "",
+                                Instant.ofEpochMilli(conflicts.getLastMs())
+                                        .truncatedTo(ChronoUnit.SECONDS));
+        return new Concern("conflict:" + mount.getSession(), text, Duration.ZERO);
+    }
+
+    private static String name(MountStatus mount) {
+        return Printable.of(ClusterReport.location(mount).strip());
+    }
+}

@@ -1,0 +1,20 @@
+package org.keelfs.client.meta;
+
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+
+/**
+ * The commands of one SUBMIT. Each attempt asks again, because a suspension may have cancelled
+ * some.
+ */
+public interface BatchSource {
+    /** Number of commands, the same for all attempts. */
+    int count();
+
+    /** Adds the commands, and the marks for them. */
+    void addTo(SubmitRequest.Builder request);
+
+    /** Whether the mount has decided these commands itself. They go first after a suspension. */
+    default boolean isQueued() {
+        return false;
+    }
+}

@@ -1,0 +1,60 @@
+package org.keelfs.client.namespace;
+
+import java.util.List;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Stream;
+import org.keelfs.client.lease.Leases;
+import org.keelfs.client.meta.BatchSource;
+import org.keelfs.model.InodeId;
+import org.keelfs.namespace.CloneCommand;
+import org.keelfs.namespace.IssuedCommand;
+import org.keelfs.namespace.NamespaceCommand;
+import org.keelfs.namespace.SetAttributesCommand;
+import org.keelfs.namespace.SetSharedCommand;
+import org.keelfs.namespace.WriteBackCommand;
+import org.keelfs.wire.CommandCodec;
+import org.keelfs.wire.proto.MetadataProto.Command;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+
+/**
+ * Commands that the server decides. Sizes, truncations and clones rest on a WRITE lease, and are
+ * cancelled when a suspension has broken it.
+ */
+final class DirectBatch implements BatchSource {
+    private final List<Command> commands;
+    private final List<List<BooleanSupplier>> breaks;
+
+    DirectBatch(List<IssuedCommand> issued, Leases leases) {
+        this.commands = issued.stream().map(CommandCodec::encode).toList();
+        this.breaks =
+                issued.stream()
+                        .map(each -> leased(each.command()).map(leases::watchBreak).toList())
+                        .toList();
+    }
+
+    private static Stream<InodeId> leased(NamespaceCommand<?> command) {
+        return switch (command) {
+            case WriteBackCommand c -> Stream.of(c.inode());
+            case SetAttributesCommand c when c.size() != null -> Stream.of(c.inode());
+            case SetSharedCommand c -> Stream.of(c.inode());
+            case CloneCommand c ->
+                    Stream.of(c.source(), c.target()).filter(inode -> !inode.isOld());
+            default -> Stream.empty();
+        };
+    }
+
+    @Override
+    public int count() {
+        return commands.size();
+    }
+
+    @Override
+    public void addTo(SubmitRequest.Builder request) {
+        request.addAllCommands(commands);
+        for (int i = 0; i < breaks.size(); i++) {
+            if (breaks.get(i).stream().anyMatch(BooleanSupplier::getAsBoolean)) {
+                request.addCancelled(i);
+            }
+        }
+    }
+}

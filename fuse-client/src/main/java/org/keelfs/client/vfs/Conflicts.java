@@ -1,0 +1,53 @@
+package org.keelfs.client.vfs;
+
+import java.util.LinkedHashSet;
+import java.util.SequencedSet;
+import java.util.function.Function;
+import org.keelfs.model.InodeId;
+import org.keelfs.wire.proto.MetadataProto.ConflictsValue;
+
+/**
+ * The files of which this mount has lately lost unsent changes or locks, for {@code keelfs status}.
+ * Thread-safe.
+ */
+public final class Conflicts {
+    /** Conflicts are reported for this long after the last one. */
+    private static final long REPORTED_MS = 86_400_000;
+
+    private static final int INODES_MAX = 50_000;
+
+    /** The limits of ConflictsValue. */
+    private static final int PATHS_MAX = 3;
+
+    private static final String PATH_FORMAT = "%.250s";
+
+    private final SequencedSet<InodeId> inodes = new LinkedHashSet<>();
+    private long lastMs;
+
+    synchronized void add(InodeId inode) {
+        inodes.addFirst(inode);
+        if (inodes.size() > INODES_MAX) {
+            inodes.removeLast();
+        }
+        lastMs = System.currentTimeMillis();
+    }
+
+    /**
+     * @param paths names an inode for the metadata server
+     */
+    public synchronized ConflictsValue report(Function<InodeId, String> paths) {
+        if (System.currentTimeMillis() - lastMs > REPORTED_MS) {
+            inodes.clear();
+        }
+        return ConflictsValue.newBuilder()
+                .setCount(inodes.size())
+                .setLastMs(lastMs)
+                .addAllPaths(
+                        inodes.stream()
+                                .limit(PATHS_MAX)
+                                .map(paths)
+                                .map(PATH_FORMAT::formatted)
+                                .toList())
+                .build();
+    }
+}

@@ -1,0 +1,26 @@
+package org.keelfs.metadata.command;
+
+import org.keelfs.metadata.log.MetadataCommand;
+import org.keelfs.metadata.log.MetadataGroup;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.MetadataFormat;
+import org.keelfs.namespace.Tables;
+
+/** Allows rows of the newest format, for good. */
+public record RaiseFormatCommand() implements MetadataCommand<Boolean> {
+    /** Submits the command if it is due, and all members read the newest format. */
+    public static void submitIfDue(MetadataLog log, MetadataGroup group) {
+        if (!log.read(MetadataFormat::isNewest)
+                && group.status().stream()
+                        .allMatch(member -> member.getFormat() >= MetadataFormat.NEWEST)) {
+            var _ = log.submit(new RaiseFormatCommand());
+        }
+    }
+
+    @Override
+    public Boolean apply(Tables tables) {
+        tables.putCounter(Counter.FORMAT, MetadataFormat.NEWEST);
+        return true;
+    }
+}

@@ -1,0 +1,76 @@
+package org.keelfs.metadata.service;
+
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.nodes.NodeTable;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.NodeId;
+import org.keelfs.namespace.ChunkMapEntry;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+
+/**
+ * Decides whether a session that renews may take longer with a recall. Confined to the service's
+ * executor.
+ */
+record RecallExcuses(ServiceContext context, NodeTable nodes) {
+    /** A session below the role root may lie about its progress. */
+    private static final long LIMITED_NS_MAX = 120_000_000_000L;
+
+    /** Of a longer file, any silent or full node may have a chunk. */
+    private static final int CHUNKS_MAX = 256;
+
+    /** See {@link org.keelfs.lease.LeaseEffects#excuses}. */
+    boolean hold(Session session, InodeId inode, boolean progressed, long waitedNs) {
+        boolean believed =
+                progressed && (!session.rights().isLimited() || waitedNs < LIMITED_NS_MAX);
+        return context.log()
+                .read(
+                        tables ->
+                                tables.inode(inode) instanceof InodeRow file
+                                        && file.attributes().isRegular()
+                                        && (believed || missesNodes(tables, file)));
+    }
+
+    /**
+     * Whether the server itself misses the nodes or the space for a chunk of the file, or for a new
+     * one.
+     */
+    private boolean missesNodes(Tables tables, InodeRow file) {
+        long nowNs = context.clock().nanoTime();
+        Map<Boolean, List<NodeId>> takesWrites =
+                nodes.all().stream()
+                        .filter(node -> !node.row().gone())
+                        .map(node -> node.row().id())
+                        .collect(
+                                Collectors.partitioningBy(
+                                        id -> nodes.answers(id, nowNs) && !nodes.isFull(id)));
+        List<NodeId> usable = takesWrites.getOrDefault(true, List.of());
+        int missing = takesWrites.getOrDefault(false, List.of()).size();
+        int replicas =
+                tables.volume(file.volume()) instanceof VolumeRow volume ? volume.replicas() : 1;
+        boolean anyFull =
+                takesWrites.getOrDefault(false, List.of()).stream().anyMatch(nodes::isFull);
+        if (usable.size() < (anyFull ? replicas : replicas / 2 + 1)) {
+            return true;
+        }
+        if (2 * missing < replicas) {
+            return false;
+        }
+        List<ChunkMapEntry> entries = tables.chunkMapFrom(file.id(), 0, CHUNKS_MAX);
+        return entries.size() == CHUNKS_MAX
+                || entries.stream()
+                        .anyMatch(
+                                entry ->
+                                        tables.chunk(entry.chunk()) instanceof ChunkRow chunk
+                                                && chunk.replicas().nodes().stream()
+                                                                .filter(usable::contains)
+                                                                .count()
+                                                        < chunk.replicas().majority());
+    }
+}

@@ -1,0 +1,271 @@
+package org.keelfs.metadata.service;
+
+import java.util.List;
+import java.util.Map;
+import org.keelfs.base.BoundedMap;
+import org.keelfs.base.Errno;
+import org.keelfs.lease.LeaseMode;
+import org.keelfs.lease.LeaseNeed;
+import org.keelfs.lease.LeaseState;
+import org.keelfs.lease.LeaseTable;
+import org.keelfs.lease.LeaseVerdict;
+import org.keelfs.metadata.command.StampCommand;
+import org.keelfs.metadata.lease.LeaseDriver;
+import org.keelfs.metadata.lock.LockDriver;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.metadata.session.Sessions.Session;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.SessionId;
+import org.keelfs.namespace.Counter;
+import org.keelfs.namespace.EarlyChunks;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.SessionPermissions.Use;
+import org.keelfs.namespace.Suspensions;
+import org.keelfs.rpc.RpcException;
+import org.keelfs.rpc.RpcMethod;
+import org.keelfs.rpc.RpcRequest;
+import org.keelfs.rpc.RpcRoutes;
+import org.keelfs.rpc.RpcStatus;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionReply;
+import org.keelfs.wire.proto.MetadataProto.EvictSessionRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesReply;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimedLease;
+import org.keelfs.wire.proto.MetadataProto.ResumeReply;
+import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Lets suspended sessions resume, and stamps the inodes that others lock meanwhile
+ * (docs/design/suspension.md). Confined to the service's executor.
+ */
+public final class ResumeService {
+    private static final Logger LOG = LoggerFactory.getLogger(ResumeService.class);
+
+    /** About 100 bytes each. */
+    private static final int STAMPS_MAX = 10_000;
+
+    private final ServiceContext context;
+    private final MetadataLog log;
+    private final SessionGate gate;
+    private final SessionService sessions;
+    private final LeaseDriver leases;
+    private final LeaseTable table;
+    private final LockDriver locks;
+
+    /** The stamps of locked inodes that are known to be durable. */
+    private final Map<InodeId, Long> durableStamps = BoundedMap.lru(STAMPS_MAX);
+
+    public ResumeService(
+            ServiceContext context,
+            SessionGate gate,
+            SessionService sessions,
+            LeaseDriver leases,
+            LockDriver locks) {
+        this.context = context;
+        this.log = context.log();
+        this.gate = gate;
+        this.sessions = sessions;
+        this.leases = leases;
+        this.table = leases.table();
+        this.locks = locks;
+    }
+
+    void addTo(RpcRoutes routes) {
+        routes.add(RpcMethod.BEGIN_RESUME, ResumeRequest.parser(), this::begin);
+        routes.add(RpcMethod.RESUME, ResumeRequest.parser(), this::resume);
+        routes.add(RpcMethod.EVICT_SESSION, EvictSessionRequest.parser(), this::evict);
+    }
+
+    boolean isResuming(Session session) {
+        return table.isResuming(session.id());
+    }
+
+    private List<InodeId> writable(Session session, ResumeRequest request) {
+        List<InodeId> inodes =
+                request.getInodesList().stream()
+                        .map(InodeId::new)
+                        .filter(id -> !id.isOld())
+                        .toList();
+        return List.copyOf(gate.allowed(session, inodes, Use.WRITE));
+    }
+
+    /**
+     * Recalls the leases that the session needs. A file that has changed already is not worth a
+     * recall.
+     */
+    private void begin(RpcRequest rpc, ResumeRequest request) {
+        Session session = sessions.requireOpen(rpc, request.getSession());
+        sessions.requireAsked(request.getSession(), request.getServerIncarnation());
+        if (isResuming(session)) {
+            rpc.reply(ResumeReply.getDefaultInstance());
+            return;
+        }
+        if (table.isGrace()) {
+            throw new RpcException(RpcStatus.BUSY, "mounts have yet to reclaim their leases");
+        }
+        leases.requireRoom();
+        List<LeaseNeed> needs =
+                writable(session, request).stream()
+                        .filter(id -> ifBroken(session, id) != LeaseVerdict.LOST)
+                        .map(LeaseNeed::write)
+                        .toList();
+        leases.beginResume(
+                session.id(),
+                needs,
+                new LeaseDriver.CallWaiter() {
+                    @Override
+                    public void granted(long token, List<LeaseState> states) {
+                        rpc.reply(ResumeReply.getDefaultInstance());
+                        if (needs.isEmpty()) {
+                            leases.applied(token); // A request without needs counts as a command.
+                        }
+                    }
+
+                    @Override
+                    public void refused() {
+                        rpc.fail(RpcStatus.SESSION_GONE, "the session is over");
+                    }
+
+                    @Override
+                    public RpcRequest call() {
+                        return rpc;
+                    }
+                });
+    }
+
+    /** The verdict on a lease that was broken, and is granted again. */
+    private LeaseVerdict ifBroken(Session session, InodeId id) {
+        return log.read(
+                tables -> {
+                    if (!Suspensions.isChanged(tables, id, table.suspendedAt(session.id()))) {
+                        return LeaseVerdict.UNCHANGED;
+                    }
+                    return tables.inode(id) instanceof InodeRow row && row.isDirectory()
+                            ? LeaseVerdict.CHANGED
+                            : LeaseVerdict.LOST;
+                });
+    }
+
+    private boolean wasBroken(Session session, LeaseState held) {
+        return held.since() >= table.suspendedAt(session.id());
+    }
+
+    /**
+     * Judges the leases of a session. The other holders have returned theirs, so all stamps are
+     * there.
+     */
+    void judge(RpcRequest rpc, Session session, ReclaimLeasesRequest request) {
+        var reply = ReclaimLeasesReply.newBuilder();
+        for (ReclaimedLease claimed : request.getLeasesList()) {
+            var id = new InodeId(claimed.getInode());
+            LeaseState held = leases.held(session.id(), id);
+            LeaseVerdict verdict;
+            if (held.mode().covers(claimed.getWrite() ? LeaseMode.WRITE : LeaseMode.READ)) {
+                verdict = wasBroken(session, held) ? ifBroken(session, id) : LeaseVerdict.KEPT;
+            } else {
+                // No other session knows an inode whose creation is still in the queue.
+                verdict =
+                        claimed.getWrite()
+                                        && log.read(
+                                                tables ->
+                                                        EarlyChunks.areAllowed(
+                                                                tables, session.id(), id))
+                                ? LeaseVerdict.KEPT
+                                : LeaseVerdict.LOST;
+            }
+            if (verdict == LeaseVerdict.LOST) {
+                leases.drop(session.id(), id);
+            }
+            reply.addVerdicts(verdict.ordinal())
+                    .addGenerations(verdict == LeaseVerdict.LOST ? 0 : held.generation());
+        }
+        // The mount drops bytes on this answer, so its stamps must be durable.
+        CallAnswers.send(rpc, log.syncRead().thenApply(_ -> reply.build()));
+    }
+
+    /** Whether a session that resumes has lost its locks on this inode. */
+    boolean hasLostLocks(Session session, InodeId inode) {
+        return isResuming(session)
+                && !locks.holds(session.id(), inode)
+                && ifBroken(session, inode) != LeaseVerdict.UNCHANGED;
+    }
+
+    /**
+     * Whether an inode may be locked now. Otherwise stamps it, and runs {@code again} when that is
+     * durable.
+     */
+    boolean isStampedElse(RpcRequest rpc, InodeId inode, Runnable again) {
+        long stamp = log.read(tables -> tables.counter(Counter.SUSPENDED_AT));
+        if (inode.isOld() || durableStamps.getOrDefault(inode, 0L) >= stamp) {
+            return true;
+        }
+        var _ =
+                log.submit(new StampCommand(inode))
+                        .thenCompose(_ -> log.syncRead())
+                        .thenRunAsync(
+                                () -> {
+                                    durableStamps.put(inode, stamp);
+                                    again.run();
+                                },
+                                context.executor())
+                        .exceptionally(
+                                failure -> {
+                                    CallAnswers.fail(rpc, failure);
+                                    return null;
+                                });
+        return false;
+    }
+
+    private void resume(RpcRequest rpc, ResumeRequest request) {
+        Session session = sessions.requireReclaiming(rpc, request.getSession());
+        sessions.requireAsked(request.getSession(), request.getServerIncarnation());
+        if (!isResuming(session)) {
+            rpc.reply(ResumeReply.getDefaultInstance()); // The first answer was lost.
+            return;
+        }
+        SessionId id = session.id();
+        List<InodeId> late =
+                writable(session, request).stream()
+                        .map(inode -> leases.held(id, inode))
+                        .filter(held -> held.mode() == LeaseMode.WRITE && wasBroken(session, held))
+                        .map(LeaseState::inode)
+                        .toList();
+        long nowNs = context.clock().wallNs();
+        table.onReclaimsEnded(id);
+        locks.resumed(id);
+        CallAnswers.send(
+                rpc,
+                log.submitSynced(tables -> Suspensions.resume(tables, id, late, nowNs))
+                        .thenApplyAsync(
+                                _ -> {
+                                    table.onResumed(id, context.clock().nanoTime());
+                                    LOG.info(
+                                            "Session {} ({}) has resumed",
+                                            id,
+                                            session.description());
+                                    return ResumeReply.getDefaultInstance();
+                                },
+                                context.executor()));
+    }
+
+    /** The mount of a session that is not suspended may still use its leases. */
+    private void evict(RpcRequest rpc, EvictSessionRequest request) {
+        var id = new SessionId(request.getSession());
+        var reply = EvictSessionReply.newBuilder();
+        if (table.isSuspended(id)) {
+            leases.evictNow(id, "by order of " + rpc.peer().commonName());
+        } else if (table.isOpen(id)) {
+            table.onWanted(id, context.clock().nanoTime());
+            reply.setErrno(Errno.EBUSY.number())
+                    .setMessage("session " + id.value() + " is in use: unmount it on its host");
+        } else {
+            reply.setErrno(Errno.ENOENT.number())
+                    .setMessage("there is no session " + id.value() + " (see keelfs session list)");
+        }
+        CallAnswers.send(
+                rpc, log.syncRead().thenApplyAsync(_ -> reply.build(), context.executor()));
+    }
+}

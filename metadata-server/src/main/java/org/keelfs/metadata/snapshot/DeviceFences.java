@@ -1,0 +1,88 @@
+package org.keelfs.metadata.snapshot;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.keelfs.layout.ChunkChange;
+import org.keelfs.layout.Epochs;
+import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.gc.Fencer;
+import org.keelfs.metadata.log.MetadataLog;
+import org.keelfs.metadata.log.ServiceContext;
+import org.keelfs.model.InodeId;
+import org.keelfs.model.Name;
+import org.keelfs.namespace.ChunkMapEntry;
+import org.keelfs.namespace.ChunkRow;
+import org.keelfs.namespace.DeviceNames;
+import org.keelfs.namespace.EntryRow;
+import org.keelfs.namespace.InodeRow;
+import org.keelfs.namespace.Tables;
+import org.keelfs.namespace.VolumeRow;
+
+/**
+ * Ends the SHARED epochs that suspended sessions may still write in (R8). These need no lease, and
+ * the sessions answer no YIELD. The hosts of a private volume need no fence: they write only within
+ * their term. Confined to the service's executor.
+ */
+record DeviceFences(ServiceContext context, Epochs epochs, Fencer fencer) {
+    /** Chunks of one record. */
+    private static final int PAGE = 256;
+
+    /** Other calls wait while the directory is read. */
+    private static final int DEVICES_MAX = 10_000;
+
+    /**
+     * Completes on the executor. Fails with EIO if a chunk has no majority.
+     *
+     * @param suspendedAt the newest suspension in the volume, or 0
+     */
+    CompletableFuture<Void> fence(int volume, long suspendedAt) {
+        CompletableFuture<Void> done = CompletableFuture.completedFuture(null);
+        if (suspendedAt != 0) {
+            for (InodeId device : context.log().read(tables -> sharedDevices(tables, volume))) {
+                done =
+                        done.thenComposeAsync(
+                                _ -> fenceFrom(device, 0, suspendedAt), context.executor());
+            }
+        }
+        return done;
+    }
+
+    private static List<InodeId> sharedDevices(Tables tables, int volume) {
+        EntryRow directory =
+                tables.volume(volume) instanceof VolumeRow row
+                        ? tables.entry(row.root(), Name.of(DeviceNames.DIRECTORY))
+                        : null;
+        return directory == null
+                ? List.of()
+                : tables.entriesAfter(directory.inode(), 0, DEVICES_MAX).stream()
+                        .map(EntryRow::inode)
+                        .filter(
+                                id ->
+                                        tables.inode(id) instanceof InodeRow file
+                                                && file.attributes().isSharedDevice())
+                        .toList();
+    }
+
+    private CompletableFuture<Void> fenceFrom(InodeId device, long index, long suspendedAt) {
+        MetadataLog log = context.log();
+        List<ChunkMapEntry> page = log.read(tables -> tables.chunkMapFrom(device, index, PAGE));
+        if (page.isEmpty()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        List<ChunkChange> fences = new ArrayList<>();
+        for (ChunkMapEntry entry : page) {
+            // A later epoch stops the old one only when a majority has promised it.
+            if (log.read(tables -> tables.chunk(entry.chunk())) instanceof ChunkRow chunk
+                    && (chunk.exposed() || (chunk.isShared() && chunk.epoch() < suspendedAt))) {
+                fences.add(new ChunkChange.Fence(chunk.id(), epochs.draw()));
+            }
+        }
+        return log.submitSynced(new ChunkCommand(fences))
+                .thenComposeAsync(fencer::fence, context.executor())
+                .thenCompose(fenced -> log.submit(new ChunkCommand(fenced)))
+                .thenComposeAsync(
+                        _ -> fenceFrom(device, page.getLast().index() + 1, suspendedAt),
+                        context.executor());
+    }
+}
