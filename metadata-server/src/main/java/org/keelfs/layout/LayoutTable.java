@@ -208,7 +208,6 @@ public final class LayoutTable<R extends ChunkRequest> {
             return ChunkAnswer.refused(restored);
         }
         ChunkRow row = id == null ? null : tables.chunk(id);
-        Sealing sealing = id == null ? null : sealings.get(id);
         // No other session can have a lease on a file that this session has yet to create.
         LeaseState lease =
                 inode == null
@@ -227,15 +226,11 @@ public final class LayoutTable<R extends ChunkRequest> {
                 || (row != null && row.lastWriter() == request.session.value())) {
             writers.add(request.session);
         }
-        boolean sealerLives = row != null && sealing != null && lives(row, sealing);
         PackedChunkRow packed = id == null || row != null ? null : tables.packs().packed(id);
         LayoutDecision decision =
                 packed == null
-                        ? rules.decide(row, ask, sealing, sealerLives, nowNs)
+                        ? decide(request, row, ask, nowNs)
                         : rules.decidePacked(ask);
-        if (decision == LayoutDecision.GO_ON && isFromBeforeSuspension(request, row)) {
-            decision = LayoutDecision.FRESH;
-        }
         if (inFile && decision.makesChunk() && !ask.isOnlyReference(row)) {
             QuotaBound.requireChunk(
                     tables,
@@ -267,7 +262,13 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    /** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
+    private LayoutDecision decide(R request, @Nullable ChunkRow row, LayoutRules.Ask ask, long nowNs) {
+Sealing sealing = row == null ? null : sealings.get(row.id());
+boolean sealerLives = row != null && sealing != null && lives(row, sealing);
+LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
+return decision == LayoutDecision.GO_ON && isFromBeforeSuspension(request, row) ? LayoutDecision.FRESH : decision; }
+
+/** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
     private boolean isFromBeforeSuspension(R request, @Nullable ChunkRow row) {
         return row != null
                 && row.lastWriter() == request.session.value()

@@ -123,15 +123,7 @@ public final class Vfs implements FileSystem {
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
-        this.kernelNames =
-                new KernelNames(
-                        directory ->
-                                InodePermissions.mayKeepNames(session.rights(), cache, directory)
-                                        ? leases.coveredNs(directory)
-                                        : 0,
-                        session::execute,
-                        kernel);
-        this.moved = new MovedFiles(latestLookups, kernel);
+        this.kernelNames = kernelNames(session, leases, cache, kernel);this.moved = new MovedFiles(latestLookups, kernel);
         this.states = new FileStates(leases.deadlines());
         this.leases = leases;
         this.writer = writer;
@@ -190,6 +182,8 @@ public final class Vfs implements FileSystem {
                         notifier,
                         session::execute);
     }
+
+private static KernelNames kernelNames(MetadataSession session, Leases leases, MetadataCache cache, KernelCache kernel) { return new KernelNames(directory -> InodePermissions.mayKeepNames(session.rights(), cache, directory) ? leases.coveredNs(directory) : 0, session::execute, kernel); }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
     public Runnable sender() {

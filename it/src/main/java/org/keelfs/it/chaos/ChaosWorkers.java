@@ -1,5 +1,7 @@
 package org.keelfs.it.chaos;
 
+import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.concurrent.locks.ReadWriteLock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -14,13 +16,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 
 /** The threads that repeat the rounds of the workloads. Used by the main thread. */
 final class ChaosWorkers {
-    /** A call on a mount ends within 60 s. */
+    /** A call that takes longer after the faults counts as hung. */
     static final Duration CALL_TIMEOUT = Duration.ofSeconds(90);
 
     private record Running(ChaosJob job, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
 
     private final List<Running> all = new ArrayList<>();
-    private final CountDownLatch stop = new CountDownLatch(1);
+    private final CountDownLatch stop = new CountDownLatch(1);private final ReadWriteLock sharing = new ReentrantReadWriteLock(true);
     private final CompletableFuture<Throwable> firstFailure = new CompletableFuture<>();
 
     /** Starts a thread that does one round, and more until {@link #stop()}. */
@@ -30,7 +32,7 @@ final class ChaosWorkers {
                 () -> {
                     try {
                         do {
-                            job.workload().round(worker, rounds.incrementAndGet());
+                            round(job.workload(), worker, rounds.incrementAndGet());
                         } while (!stop.await(pause.toMillis(), TimeUnit.MILLISECONDS));
                     } catch (AssertionError e) {
                         firstFailure.complete(e);
@@ -41,6 +43,18 @@ final class ChaosWorkers {
         Thread thread = Thread.ofPlatform().name(worker.toString()).start(repeat);
         all.add(new Running(job, worker, rounds, thread));
     }
+
+private void round(ChaosWorkload workload, ChaosWorker worker, int round) throws IOException {
+if (!workload.sharesFiles()) { workload.round(worker, round); return; }
+sharing.readLock().lock();
+try { workload.round(worker, round); } finally { sharing.readLock().unlock(); }
+}
+
+/** Runs a fault between two rounds of the workloads that share files. */
+void withoutSharing(Runnable fault) {
+try { sharing.writeLock().lockInterruptibly(); } catch (InterruptedException e) { throw new AssertionError("interrupted", e); }
+try { fault.run(); } finally { sharing.writeLock().unlock(); }
+}
 
     /** Waits for this time. Throws as soon as a workload has failed. */
     void watch(Duration time) {

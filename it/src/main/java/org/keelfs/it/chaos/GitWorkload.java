@@ -12,6 +12,8 @@ final class GitWorkload implements ChaosWorkload {
         return "git";
     }
 
+@Override public boolean sharesFiles() { return false; }
+
     @Override
     public void round(ChaosWorker worker, int round) {
         String repository = worker.path("git" + worker.mount());

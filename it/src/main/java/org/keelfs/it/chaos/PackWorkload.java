@@ -37,6 +37,8 @@ final class PackWorkload implements ChaosWorkload {
         return "packer";
     }
 
+@Override public boolean sharesFiles() { return false; }
+
     @Override
     public Duration pause() {
         return pause;

@@ -60,6 +60,8 @@ final class SnapshotWorkload implements ChaosWorkload {
         return "snapshots";
     }
 
+@Override public boolean sharesFiles() { return false; }
+
     @Override
     public String directory() {
         return "snapshots";

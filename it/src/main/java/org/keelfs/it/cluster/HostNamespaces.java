@@ -19,7 +19,7 @@ public final class HostNamespaces implements AutoCloseable {
     private static final Path ROOT = Path.of("/");
 
     /** The last part of the address that the processes outside of the namespaces have. */
-    private static final int OUTSIDE = 254;
+    static final int OUTSIDE = 254;
 
     private final int number;
     private final int count;
@@ -75,14 +75,14 @@ public final class HostNamespaces implements AutoCloseable {
     /** Connects the processes outside of the namespaces to the switch. */
     void connectOutside() {
         run("""
-                        ip link add $link type veth peer name outside netns $room
-                        ip -n $room link set dev outside master switch up
+                        ip link add $link type veth peer name $port netns $room
+                        ip -n $room link set dev $port master switch up
                         ip addr add $address/24 dev $link
                         ip link set dev $link up
                         """
                         .replace("$link", PREFIX + number)
                         .replace("$room", PREFIX + number)
-                        .replace("$address", addressOf(OUTSIDE)))
+                        .replace("$port", "port" + OUTSIDE).replace("$address", addressOf(OUTSIDE)))
                 .orThrow();
     }
 

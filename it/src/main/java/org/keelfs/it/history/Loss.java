@@ -1,7 +1,7 @@
 package org.keelfs.it.history;
 
 /**
- * A mount may have lost unsynced data: it was killed, or paused until its eviction.
+ * A mount may have lost unsynced data: it was killed, or paused until its suspension.
  *
  * @param mount counted from 1
  * @param begunNs the loss came after this time, CLOCK_MONOTONIC
@@ -19,7 +19,7 @@ public record Loss(int mount, long begunNs, long endedNs, long newLifeNs, boolea
      * The process was paused.
      *
      * @param resumedNs when it continued
-     * @param endedNs when it knew for certain that it had been evicted
+     * @param endedNs when it had resumed for certain
      */
     public static Loss ofPause(int mount, long begunNs, long resumedNs, long endedNs) {
         return new Loss(mount, begunNs, endedNs, resumedNs, false);

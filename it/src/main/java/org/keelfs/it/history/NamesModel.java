@@ -48,6 +48,8 @@ public final class NamesModel implements ObjectModel<List<Long>> {
         return List.copyOf(undone);
     }
 
+@Override public boolean conflictsAsWhole() { return false; }
+
     @Override
     public @Nullable List<Long> after(List<Long> state, RecordedCall call) {
         if (call.what().equals("list")) {

@@ -71,7 +71,7 @@ final class ServedDevice implements AutoCloseable {
     @Override
     public void close() throws IOException {
         process.destroyForcibly().onExit().join();
-        Files.deleteIfExists(socket);
+        Files.deleteIfExists(socket); Files.deleteIfExists(Path.of(socket + ".unflushed"));
         Files.delete(socket.getParent());
     }
 }

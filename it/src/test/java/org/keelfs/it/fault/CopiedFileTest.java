@@ -140,7 +140,7 @@ final class CopiedFileTest {
     for i in $(seq 10); do cp $A/busy $A/busy-copy; done
                         touch stop; wait; cmp -i 1 $A/busy $A/busy-copy
     """);
-        assertFalse(cluster.log("metadata1").contains("is evicted"), "a mount was evicted");
+        assertFalse(cluster.hasExpiredSession(), "a mount was evicted");
     }
 
     @Test

@@ -51,7 +51,7 @@ final class CutOffTest {
      */
     private static final int BACK_MS = 7_000;
 
-    /** A mount that renews but does not work on a recall is evicted after it. */
+    /** A mount that renews but does not work on a recall is suspended after it. */
     private static final int STALL_MS = 4_000;
 
     /** B's line to the nodes when it is slow: {@link #SLOW_MB} to three nodes take longer. */
@@ -254,8 +254,8 @@ final class CutOffTest {
         String seen = "newer\nafter\n";
         assertEquals(seen + "own goes on\n", shell("cat $A/f $A/own").orThrow());
         assertEquals("new\n", shell("echo new > $B/d/g; sync $B/d/g; cat $A/d/g").orThrow());
-        assertTrue(cluster.log("metadata1").contains("is evicted"), "an eviction in the log");
-        assertTrue(cluster.log("mount2").contains("is gone: caches are dropped"), "in B's log");
+        assertTrue(cluster.log("metadata1").contains("is suspended"), "a suspension in the log");
+        assertTrue(cluster.log("mount2").contains("was suspended: reclaiming"), "in B's log");
     }
 
     /**

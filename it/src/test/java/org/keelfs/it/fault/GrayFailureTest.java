@@ -63,8 +63,7 @@ final class GrayFailureTest {
         programs.awaitCaughtUp();
         Cluster.await(PATIENCE, "quick disks", () -> !problems().contains("the disk of"));
         assertFalse(
-                (cluster.log("mount1") + cluster.log("mount2")).contains("is gone: caches"),
-                "a mount was evicted");
+                (cluster.log("mount1") + cluster.log("mount2")).matches("(?s).*(is gone: caches|was suspended).*"), "a mount was evicted or suspended");
     }
 
     private String problems() {

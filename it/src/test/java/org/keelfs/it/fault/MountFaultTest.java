@@ -117,11 +117,11 @@ final class MountFaultTest {
                 "errno 5\nsynced\nerrno 5\nsynced\nkept\nnew\nagain\n",
                 program.join(SHELL).orThrow());
         assertEquals("new\nnew\n", shell("cat $A/f $B/f").orThrow());
-        assertTrue(cluster.log("metadata1").contains("is evicted"), "an eviction in the log");
+        assertTrue(cluster.log("metadata1").contains("is suspended"), "a suspension in the log");
         bothSidesOfTheConflictExist();
     }
 
-    /** The evicted mount waits for the names itself: its kernel must not keep their absence. */
+    /** The resumed mount waits for the names itself: its kernel must not keep their absence. */
     private void bothSidesOfTheConflictExist() {
         Cluster.await(
                 SHELL, "lost+found", () -> shell("ls $A/lost+found/*/*-{f,big}").exitCode() == 0);
@@ -156,7 +156,7 @@ final class MountFaultTest {
         try {
             String kill =
                     "perl -e 'open(F, \">\", $ARGV[0])' $A/t & sleep 1; kill -9 $!; wait $! || true";
-            // Without the kill, the call would wait for the paused server for 60 s.
+            // Without the kill, the call would wait for the paused server.
             inBackground(kill).join(Duration.ofSeconds(20)).orThrow();
         } finally {
             cluster.resume("metadata1");

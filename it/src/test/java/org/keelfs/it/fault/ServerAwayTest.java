@@ -45,7 +45,7 @@ final class ServerAwayTest {
             program.join(SHELL).orThrow();
             String check = "cd '%s/d'; seq 0 20 | cmp - log && cat {0..20} | cmp - log";
             cluster.shell(check.formatted(cluster.mount(2)), SHELL).orThrow();
-            assertFalse(cluster.log("metadata1").contains("is evicted"));
+            assertFalse(cluster.hasExpiredSession());
         }
     }
 }

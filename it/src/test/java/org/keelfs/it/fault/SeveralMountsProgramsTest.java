@@ -201,7 +201,7 @@ final class SeveralMountsProgramsTest {
             assertTrue(Long.parseLong(callsAndLongest[0]) > RECALLS_S, said);
             assertTrue(Long.parseLong(callsAndLongest[1]) < CALL_MAX_MS, said);
         }
-        assertFalse(cluster.log("metadata1").contains("is evicted"), said);
+        assertFalse(cluster.hasExpiredSession(), said);
     }
 
     @Test

@@ -12,7 +12,7 @@ import org.slf4j.LoggerFactory;
 final class Faults {
     private static final Logger LOG = LoggerFactory.getLogger(Faults.class);
 
-    /** After it went on, a mount knows within this that it was evicted. */
+    /** After it went on, a mount knows within this that it was suspended. */
     private static final long SETTLED_NS = 3_000_000_000L;
 
     private final Cluster cluster;
@@ -23,7 +23,7 @@ final class Faults {
     private final List<Loss> losses = new ArrayList<>();
 
     /**
-     * @param silenceMs term and margin of leases: who is silent longer is evicted when in the way
+     * @param silenceMs term and margin of leases: who is silent longer is suspended when in the way
      */
     Faults(Cluster cluster, int mounts, long silenceMs, long seed, HistoryRun run) {
         this.cluster = cluster;

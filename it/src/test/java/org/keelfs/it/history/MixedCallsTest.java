@@ -53,7 +53,7 @@ final class MixedCallsTest {
                                     cluster.mount(3));
             String calls = cluster.shell(script, Duration.ofSeconds(SECONDS + 120)).orThrow();
 
-            assertFalse(cluster.log("metadata1").contains("is evicted"), "a mount was evicted");
+            assertFalse(cluster.hasExpiredSession(), "a mount was evicted");
             assertTrue(Long.parseLong(calls.strip()) > 10 * SECONDS, calls + " calls");
             for (String mount : List.of("mount1", "mount2", "mount3")) {
                 var errors = cluster.log(mount).lines().filter(line -> line.contains(" ERROR "));

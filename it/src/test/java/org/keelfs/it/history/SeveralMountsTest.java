@@ -84,7 +84,7 @@ final class SeveralMountsTest {
         long locked = logs.stream().mapToLong(log -> log.succeeded("lock")).sum();
         assertTrue(locked > SECONDS, locked + " locks");
         assertFalse(
-                cluster.log("metadata1").contains("is evicted"),
+                cluster.hasExpiredSession(),
                 "a mount that lives gave nothing back; see the log of metadata1");
     }
 

@@ -73,6 +73,20 @@ class FailoverSimulatorTest {
         playSwarm(LONG_SEEDS);
     }
 
+private static void playSuspensions(int seeds) {
+FailoverCounts counts = play(seeds, FailoverOptions::withSuspensions);
+LOG.info("{} seeds: {}", seeds, counts);
+assertTrue(counts.lateWrites > seeds / 20 && counts.conflicts > seeds / 20, counts.toString());
+}
+
+@Test
+@Tag(Tags.EXTENDED)
+void suspendedMountsLoseOnlyConflicts() { playSuspensions(SEEDS); }
+
+@Test
+@Tag(Tags.VARIANTS)
+void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEEDS); }
+
     @Test
     void aSeedRunTwiceGivesTheSameEvents() {
         for (long seed = 1; seed <= 5; seed++) {

@@ -134,8 +134,9 @@ public final class ClusterStatus {
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
         reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
-        var bytes = new AtomicInteger();
-        sessions.all().stream()
+        addMounts(reply, now); return reply.build(); }
+
+private void addMounts(StatusReply.Builder reply, long now) { var bytes = new AtomicInteger(); sessions.all().stream()
                 .map(session -> mount(session, now))
                 .sorted(
                         Comparator.comparing(SessionReport::isNotable)
@@ -147,7 +148,6 @@ public final class ClusterStatus {
                                 bytes.addAndGet(mount.getSerializedSize())
                                         <= MessageLimits.MOUNTS_SHOWN_BYTES_MAX)
                 .forEach(reply::addMounts);
-        return reply.build();
     }
 
     /** A mount without a connection may be dead, so its last report does not count. */

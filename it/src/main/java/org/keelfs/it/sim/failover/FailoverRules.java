@@ -1,5 +1,6 @@
 package org.keelfs.it.sim.failover;
 
+import java.util.OptionalLong;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseTable;
@@ -76,4 +77,10 @@ public class FailoverRules {
     public boolean takesLateAnswers() {
         return false;
     }
+
+/** The time of a lost lock, as a mount that resumes takes it. */
+public OptionalLong lockLostNs(OptionalLong lostNs) { return lostNs; }
+
+/** Whether a lock that a program has released can count as lost. */
+public boolean remembersReleasedLocks() { return true; }
 }

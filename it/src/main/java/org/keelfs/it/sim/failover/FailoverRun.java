@@ -1,5 +1,6 @@
 package org.keelfs.it.sim.failover;
 
+import org.keelfs.metadata.command.RaiseFormatCommand;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import ch.qos.logback.classic.Level;
@@ -53,7 +54,7 @@ public final class FailoverRun {
     final SimScheduler scheduler;
     final FailoverOptions options;
     final FailoverRules rules;
-    final FailoverChecker checker = new FailoverChecker();
+    final FailoverChecker checker = new FailoverChecker();final LateChangeChecker late = new LateChangeChecker(checker);
     final FailoverCounts counts = new FailoverCounts();
     final List<SimHost> mountHosts = new ArrayList<>();
     private final Map<SimHost, SimMount> mounts = new LinkedHashMap<>();
@@ -72,7 +73,7 @@ public final class FailoverRun {
         this.trace = tracing ? new ArrayList<>() : null;
         var rows = new SimRows();
         rows.apply(new CreateVolumeCommand(VOLUME, 1 << 20, NODES, new byte[0], 0, 0, 1));
-        this.raft = group("first", rows);
+        if (options.suspends()) { rows.apply(new RaiseFormatCommand()); } this.raft = group("first", rows);
     }
 
     /** Plays a seed. The product's log is silent meanwhile. */
@@ -98,7 +99,7 @@ public final class FailoverRun {
         checker.onRecord(rows.digest());
         for (int i = 1; i <= options.servers(); i++) {
             int termMs =
-                    options.mixedTerms() && scheduler.chance(50) ? SHORT_TERM_MS : LEASE_TERM_MS;
+                    options.mixedTerms() && scheduler.chance(options.suspends() ? 90 : 50) ? SHORT_TERM_MS : LEASE_TERM_MS;
             group.servers.add(
                     new SimServer(this, group, new SimHost("server" + i, scheduler), rows, termMs));
         }
@@ -126,7 +127,7 @@ public final class FailoverRun {
         var faults = new FaultSchedule(this);
         faulty = true;
         quiet = false;
-        for (long endNs = scheduler.nowNs() + FAULTY_NS;
+        for (long endNs = scheduler.nowNs() + FAULTY_NS * (options.suspends() ? 3 : 1);
                 scheduler.nowNs() < endNs && checker.violation() == null; ) {
             faults.step();
             runFor(scheduler.between(20, options.faultPauseMs()) * MS);

@@ -1,5 +1,6 @@
 package org.keelfs.it.sim.failover;
 
+import java.util.function.BiConsumer;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import java.util.List;
@@ -23,7 +24,7 @@ import org.keelfs.wire.proto.MetadataProto.WriteBackCommandValue;
  * A model of what a session caches under its leases: the names of the directory, and the sizes of
  * files. The product's {@link LeaseHolder} decides on each use, grant, recall and reclaim.
  */
-final class SimLeaseCache {
+class SimLeaseCache {
     private static final long POLL_NS = 10 * MS;
 
     /** One inode. */
@@ -64,9 +65,7 @@ final class SimLeaseCache {
     }
 
     final Cached directory;
-    private final FailoverRun run;
-    private final SimHost host;
-    private final SimMount.Session session;
+    final FailoverRun run; final SimHost host; final SimMount.Session session;
     private final Map<Long, Cached> inodes = new TreeMap<>();
 
     SimLeaseCache(FailoverRun run, SimHost host, SimMount.Session session) {
@@ -76,7 +75,12 @@ final class SimLeaseCache {
         this.directory = of(session.opened.getVolume().getRoot());
     }
 
-    Cached of(long inode) {
+    void startPrograms() { new SimProgram(run, host, session).start(); }
+
+/** These programs take no locks. */
+void onLockRecall() {}
+
+final Cached of(long inode) {
         Cached cached = inodes.computeIfAbsent(inode, Cached::new);
         cached.file = run.checker.fileOf(inode);
         return cached;
@@ -180,7 +184,9 @@ final class SimLeaseCache {
     }
 
     /** Reclaims all leases from this leader. Gives up when a later leader is known. */
-    void reclaim(long incarnation, Runnable then) {
+    void reclaim(long incarnation, Runnable then) { ask(incarnation, (request, reply) -> { for (int i = 0; i < request.getLeasesCount(); i++) { onReclaimed(of(request.getLeases(i).getInode()), reply.getGenerations(i)); } then.run(); }); }
+
+final void ask(long incarnation, BiConsumer<ReclaimLeasesRequest, ReclaimLeasesReply> then) {
         var request = ReclaimLeasesRequest.newBuilder().setSession(session.id);
         for (Cached cached : inodes.values()) {
             LeaseMode mode = cached.holder.toReclaim();
@@ -192,16 +198,9 @@ final class SimLeaseCache {
         session.call(
                 RpcMethod.RECLAIM_LEASES,
                 () -> session.incarnation() == incarnation ? request.build() : null,
-                ReclaimLeasesReply.class,
-                reply -> {
-                    for (int i = 0; i < request.getLeasesCount(); i++) {
-                        onReclaimed(of(request.getLeases(i).getInode()), reply.getGenerations(i));
-                    }
-                    then.run();
-                });
-    }
+                ReclaimLeasesReply.class, reply -> then.accept(request.build(), reply)); }
 
-    /** The leader refuses a lease. That is harmless only if the mount has no more use for it. */
+/** The leader refuses a lease. That is harmless only if the mount has no more use for it. */
     void onRefused(Cached cached) {
         boolean needed = cached.holder.usable() != LeaseMode.NONE || cached.isDirty();
         run.checker.require(

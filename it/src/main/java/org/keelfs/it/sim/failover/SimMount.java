@@ -1,5 +1,11 @@
 package org.keelfs.it.sim.failover;
 
+import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
+import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
+import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
+import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import com.google.protobuf.ByteString;
@@ -74,7 +80,7 @@ final class SimMount {
                 reply -> {
                     if (reply.getErrno() == 0) {
                         session = new Session(reply, askedNs);
-                        new SimProgram(run, host, session).start();
+                        session.cache.startPrograms();
                     } else {
                         later(this::open);
                     }
@@ -88,7 +94,9 @@ final class SimMount {
         }
     }
 
-    private void onRecalls(RpcRequest rpc) {
+    private void onRecalls(RpcRequest rpc) {if (rpc.method() == RpcMethod.LOCK_NOTICE) {
+if (session != null && rpc.decode(LockNoticeRequest.parser()).getHandOver()) { session.cache.onLockRecall(); }
+rpc.reply(LockNoticeReply.getDefaultInstance()); return; }
         RecallRequest request = rpc.decode(RecallRequest.parser());
         if (session != null && session.id == request.getSession()) {
             request.getRecallsList().forEach(session.cache::onRecall);
@@ -102,13 +110,18 @@ final class SimMount {
         final OpenSessionReply opened;
         final SimLeaseCache cache;
         private final LeaseTerm term = new LeaseTerm(host, MARGIN_MS);
-        private final OpenSession state;
+        final OpenSession state;
+
+/** Whether commands from before a suspension are unanswered. */
+boolean replaying;
+
+
         private long renewNs;
 
         private Session(OpenSessionReply opened, long askedNs) {
             this.id = opened.getSession();
             this.opened = opened;
-            this.cache = new SimLeaseCache(run, host, this);
+            this.cache = run.options.suspends() ? new SimResumingCache(run, host, this) : new SimLeaseCache(run, host, this);
             this.state = new OpenSession(opened);
             term.extend(askedNs, opened.getLeaseTermMs());
             run.trace("%s has session %d", host.name, id);
@@ -120,7 +133,7 @@ final class SimMount {
         }
 
         boolean mayUseLeases() {
-            return isCurrent() && term.leftNs() > 0;
+            return isCurrent() && term.leftNs() > 0 && !state.isSuspended() && !replaying;
         }
 
         private void onFailure(RpcStatus status) {
@@ -137,7 +150,7 @@ final class SimMount {
                 return;
             }
             renewNs = askedNs + opened.getRenewMs() * MS;
-            RenewRequest request = state.renewal(0).build();
+            RenewRequest request = state.renewal(0).setResumable(run.options.suspends()).build();
             link.call(
                     RpcMethod.RENEW,
                     request,
@@ -172,6 +185,14 @@ final class SimMount {
             return state.incarnation();
         }
 
+private boolean isHeldBack(MessageLite request) {
+return switch (request) {
+case ResumeRequest _, ReclaimLeasesRequest _ -> false;
+case LockRequest lock when lock.hasReclaim() -> false;
+case SubmitRequest _ -> state.isSuspended();
+default -> state.isSuspended() || replaying;
+}; }
+
         /** Repeats a call until it is answered, or until {@code body} gives null. */
         <M> void call(
                 RpcMethod method,
@@ -183,7 +204,7 @@ final class SimMount {
                 return;
             }
             long asked = state.incarnation();
-            Runnable again = () -> later(() -> call(method, body, type, onReply));
+            Runnable again = () -> later(() -> call(method, body, type, onReply));if (isHeldBack(request)) { again.run(); return; }
             link.call(
                     method,
                     request,

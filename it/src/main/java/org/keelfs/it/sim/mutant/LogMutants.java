@@ -217,12 +217,12 @@ final class LogMutants {
                                 : answer);
     }
 
-    private interface Falsifier {
+    interface Falsifier {
         Object answer(String method, List<Object> arguments, Object answer);
     }
 
     /** Changes the answers that readers get from the tables. Commands get the true ones. */
-    private static MetadataLog withAnswers(MetadataLog log, Falsifier falsifier) {
+    static MetadataLog withAnswers(MetadataLog log, Falsifier falsifier) {
         return new ForwardingLog(log) {
             @Override
             public <T extends @Nullable Object> T read(Function<Tables, T> reader) {
@@ -231,7 +231,7 @@ final class LogMutants {
         };
     }
 
-    private static Tables falsified(Tables tables, Falsifier falsifier) {
+    static Tables falsified(Tables tables, Falsifier falsifier) {
         InvocationHandler handler =
                 (_, method, arguments) -> {
                     try {

@@ -13,19 +13,19 @@ import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
 
 /**
- * Replays seeds: {@code scripts/simulate [--failover | --packs | --snapshots] [--mutant NAME]
+ * Replays seeds: {@code scripts/simulate [--failover | --suspensions | --packs | --snapshots] [--mutant NAME]
  * SEED...}, or a range {@code FROM..TO}.
  */
 public final class Simulate {
-    private final boolean failover;
+    private final boolean failover; private final boolean suspensions;
     private final @Nullable String variant;
     private final PrintStream out;
     private DeviceCounts onDevices = new DeviceCounts();
     private SimPackCounts onPacks = new SimPackCounts();
     private SimSnapshotCounts onSnapshots = new SimSnapshotCounts();
 
-    private Simulate(boolean failover, @Nullable String variant, PrintStream out) {
-        this.failover = failover;
+    private Simulate(boolean failover, boolean suspensions, @Nullable String variant, PrintStream out) {
+        this.failover = failover || suspensions; this.suspensions = suspensions;
         this.variant = variant;
         this.out = out;
     }
@@ -34,7 +34,7 @@ public final class Simulate {
     public static void main(String[] arguments) {
         var seeds = new ArrayList<>(List.of(arguments));
         boolean failover = seeds.remove("--failover");
-        boolean packs = seeds.remove("--packs");
+        boolean suspensions = seeds.remove("--suspensions"); boolean packs = seeds.remove("--packs");
         String variant = packs ? Mutant.NONE_WITH_PACKS.name() : null;
         if (seeds.remove("--snapshots")) {
             variant =
@@ -45,7 +45,7 @@ public final class Simulate {
             seeds.removeFirst();
             variant = seeds.removeFirst();
         }
-        var simulate = new Simulate(failover, variant, System.out);
+        var simulate = new Simulate(failover, suspensions, variant, System.out);
         long failed = 0;
         for (String seed : seeds) {
             failed += simulate.play(seed);
@@ -100,7 +100,7 @@ public final class Simulate {
 
     private boolean playFailover(long seed, boolean alone, FailoverCounts counts) {
         FailoverMutant mutant = variant == null ? null : FailoverMutant.valueOf(variant);
-        var options = mutant == null ? FailoverOptions.of(seed) : mutant.options(seed);
+        var plain = suspensions ? FailoverOptions.withSuspensions(seed) : FailoverOptions.of(seed); var options = mutant == null ? plain : mutant.options(seed);
         var rules = mutant == null ? new FailoverRules() : mutant.rules();
         var result = FailoverRun.run(seed, options, rules, alone);
         counts.add(result.counts());

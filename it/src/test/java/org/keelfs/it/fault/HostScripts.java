@@ -1,0 +1,82 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import org.keelfs.it.cluster.Shell;
+import java.util.HashMap;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.keelfs.it.cluster.Cluster;
+
+/** Runs scripts that pause and kill the processes of a cluster. A script starts in an empty local directory. A, B and C are an empty directory as mount1, mount2 and mount3 see it. */
+final class HostScripts implements AutoCloseable {
+private static final Duration TIMEOUT = Duration.ofMinutes(15);
+private static final String FUNCTIONS =
+"""
+signal() { local s=$1 p; shift; for p; do kill -$s $(<$D/pid/$p.pid); done; }
+finish() { kill -CONT $(cat $D/pid/*.pid) || true; cleanup || true; kill -9 $(jobs -p) || true; }
+cleanup() { :; }
+set -E; trap 'echo "failed: $BASH_COMMAND" >&2' ERR; trap 'finish 2>/dev/null' EXIT
+admin() { $KEELFS "$@" --dir $D; }
+await() { local end=$((SECONDS + 90)); until eval "$1"; do
+  [ $SECONDS -lt $end ] || { echo "not in time: $1" >&2; return 1; }; sleep 0.1; done; }
+is() { [ "$1" = "$2" ] || { echo "expected '$2', got '$1'" >&2; return 1; }; }
+exits() { local code=0; "${@:2}" >said 2>&1 || code=$?; is "$code $(<said)" "$1 $(<said)"; }
+says() { grep -q -- "$1" said || { cat said >&2; return 1; }; }
+logged() { cat $D/log/*.log | grep -c -- "$1" || true; }
+before=$(logged 'is suspended: '); suspensions() { echo $(($(logged 'is suspended: ') - before)); }
+git() { command git -c user.name=a -c user.email=a@example.org -c gc.auto=0 "$@"; }
+# A program that goes on after `touch go`. It has the directory in $d.
+program() {
+  rm -f ready go
+  perl -MIO::Handle -MFcntl=:flock -e '$| = 1; $d = shift; eval shift; die $@ if $@;
+    open(R, ">ready"); select(undef, undef, undef, 0.05) until -e "go";
+    eval shift; die $@ if $@' "$@" >printed & program=$!
+  await '[ -e ready ]'
+}
+remount3() {
+  kill -9 $(cat $D/pid/mount3.pid) || true; umount -l $D/mnt3 || true
+  $KEELFS mount main $D/mnt3 --config $D/conf/mount3.yaml "$@" >>$D/log/mount3.log 2>&1 & disown
+  await 'grep -q " $D/mnt3 " /proc/mounts'
+}
+serve() {
+  rm -f uri; $KEELFS block serve "$@" --socket $SOCKET --dir $D >uri 2>>$D/log/serve.log & server=$!
+  await '[ -s uri ]'
+}
+""";
+
+final Cluster cluster;
+private final Path directory;
+
+/** The directory of a cluster may be too deep for a socket. */
+private final Path sockets = Files.createTempDirectory("sockets");
+
+private int count;
+
+HostScripts(Cluster.Builder cluster, Path directory) throws IOException {
+this.directory = directory;
+this.cluster = cluster.start(directory.resolve("run"));
+}
+
+/** Short leases, and bytes that stay unsent for as long as a script needs. */
+static Cluster.Builder withShortTerm() {
+return Cluster.builder().termMs(4_000).setting("lease-margin", "1s").setting("renew", "500ms").setting("heartbeat", "500ms").setting("dirty-age", "20s");
+}
+
+void run(String script) {
+var variables = new HashMap<>(cluster.environment());
+variables.put("D", cluster.directory().toString());
+variables.put("KEELFS", System.getProperty("keelfs.root") + "/scripts/keelfs");
+variables.put("SOCKET", sockets.resolve("s" + ++count).toString());
+variables.put("N", "scene" + count);
+String begin = "A=$D/mnt1/$N B=$D/mnt2/$N C=$D/mnt3/$N; mkdir $N $A; cd $N; sync $A\n";
+Shell.bash(directory, variables, FUNCTIONS + begin + script, TIMEOUT).named(script).orThrow();
+}
+
+@Override
+public void close() {
+try (cluster) { Shell.run(directory, Map.of(), List.of("rm", "-r", sockets.toString()), TIMEOUT).orThrow(); }
+}
+}

@@ -1,0 +1,66 @@
+package org.keelfs.it.fault;
+
+import java.io.IOException;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.junit.jupiter.api.Tag;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.AutoClose;
+import java.nio.file.Path;
+import org.keelfs.it.cluster.Tags;
+
+/** Programs wait for servers that are away, and people can end the wait. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+@Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Tag(Tags.FAULTS)
+final class OutageTest {
+@TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+static Path directory;
+
+@AutoClose private HostScripts hosts;
+
+@BeforeAll
+void start() throws IOException { hosts = new HostScripts(HostScripts.withShortTerm().setting("recall-stall", "5s").mounts(3), directory); }
+
+/** The outage is longer than the limit of one attempt. */
+@Test
+void aMountThatWaitsForNodesKeepsItsSession() { hosts.run(
+"""
+mkdir $A/one $A/other; seq 5000 >expected; sync $A/*
+signal STOP node2 node3; cp expected $A/one/f; cp expected $A/other/g
+ls -l $B/one & ls=$!; sync $A/other/g & sync=$!
+sleep 70; exits 0 $KEELFS waits $A; says node2
+signal CONT node2 node3; wait $ls; wait $sync
+cmp expected $B/one/f; cmp expected $B/other/g; is $(suspensions) 0
+"""); }
+
+@Test
+void aWaitingProgramCanBeKilled() { hosts.run(
+"""
+head -c 1M /dev/urandom >$B/read; sync $B/read; echo dirty >$A/dirty; stat $A/read; mkdir $B/d; stat $A/d
+signal STOP node1 node2 node3 metadata1; waiting=()
+for call in "cat $A/read" "sync $A/dirty" "ls $A/d" "dd if=$A/read iflag=direct bs=4k"; do
+  $call >/dev/null & waiting+=($!)
+done
+sleep 2; kill -9 ${waiting[@]}
+for pid in ${waiting[@]}; do await "[ ! -e /proc/$pid ]"; done
+signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
+"""); }
+
+@Test
+void aForcedUnmountEndsAndNamesWhatIsNotSaved() { hosts.run(
+"""
+echo base >$C/f; sync $C/f
+signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1
+sync $C/f & waiting=$!; sleep 1
+exits 3 $KEELFS umount -f $D/mnt3; says "not saved: .*$N/f"
+exits 1 wait $waiting; exits 1 grep " $D/mnt3 " /proc/mounts
+signal CONT node1 node2 node3 metadata1; remount3
+"""); }
+
+}
