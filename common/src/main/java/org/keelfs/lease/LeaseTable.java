@@ -72,6 +72,9 @@ public final class LeaseTable {
         restartedNs = nowNs;
     }
 
+/** No call has reached this server since its start. So the time until now is no silence of its sessions. */
+public void onUnreached(long nowNs) { restartedNs = nowNs; sessions.values().forEach(session -> session.heardNs = nowNs); }
+
     /** The sessions that this one waits for, by the inode whose lease it needs. */
     public Map<InodeId, Set<SessionId>> blockers(SessionId waiting) {
         LeaseSession session = sessions.get(waiting);

@@ -1,5 +1,6 @@
 package org.keelfs.namespace;
 
+import java.util.List;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -15,7 +16,10 @@ public final class Replay {
     private final Set<InodeId> withoutContents = new LinkedHashSet<>();
     private boolean stopped;
 
-    /** Whether the next command may run. */
+    /** The rule behind these failed commands. */
+public static Replay after(List<IssuedCommand> failed) { var replay = new Replay(); failed.forEach(issued -> replay.onFailed(issued.command())); return replay; }
+
+/** Whether the next command may run. */
     public boolean admits(NamespaceCommand<?> command) {
         return switch (command) {
             case WriteBackCommand writeBack -> !withoutContents.contains(writeBack.inode());

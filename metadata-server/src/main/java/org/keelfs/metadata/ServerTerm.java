@@ -148,6 +148,9 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private long incarnation;
     private volatile boolean ended;
 
+/** The port opens only after the services have started. */
+private volatile boolean reached;
+
     /**
      * Starts all services. Waits for some commits.
      *
@@ -202,7 +205,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        calls.onRequest(rpc);
+        reached = true; calls.onRequest(rpc);
     }
 
     /** Runs a task of the services, one at a time. Drops the task if the term has ended. */
@@ -497,7 +500,7 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     }
 
     private void tickLeases(LeaseTable table, LeaseDriver leases) {
-        table.setLeasesMax(leasesMax());
+        if (!reached) { table.onUnreached(System.nanoTime()); } table.setLeasesMax(leasesMax());
         leases.tick(group.callDelayNs());
     }
 

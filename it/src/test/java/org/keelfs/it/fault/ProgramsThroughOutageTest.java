@@ -28,7 +28,7 @@ ask() { $bin/psql -X -A -t -c "$1"; }
 bin=$(ls -d /usr/lib/postgresql/*/bin | tail -n 1)
 as=(); [ $(id -u) -ne 0 ] || as=(setpriv --reuid nobody --regid nogroup --clear-groups env HOME=/)
 export PGHOST=$SOCKET.pg PGUSER=keeper PGDATABASE=postgres PGDATA=$A/pg
-chmod 755 ${SOCKET%/*}; mkdir $PGHOST $PGDATA; [ $(id -u) -ne 0 ] || chown nobody:nogroup $PGHOST $PGDATA
+chmod 755 .. $D ${SOCKET%/*}; mkdir $PGHOST $PGDATA; [ $(id -u) -ne 0 ] || chown nobody:nogroup $PGHOST $PGDATA
 cleanup() { "${as[@]}" $bin/pg_ctl -s -m immediate stop; }
 "${as[@]}" $bin/initdb -U keeper -A trust -k >/dev/null
 "${as[@]}" $bin/pg_ctl -s -w -l $PGHOST/log -o "-h '' -k $PGHOST -c shared_buffers=16MB" start

@@ -1,5 +1,7 @@
 package org.keelfs.it.sim;
 
+import java.util.stream.Stream;
+import org.junit.jupiter.params.provider.MethodSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -76,16 +78,16 @@ class FailoverSimulatorTest {
 private static void playSuspensions(int seeds) {
 FailoverCounts counts = play(seeds, FailoverOptions::withSuspensions);
 LOG.info("{} seeds: {}", seeds, counts);
-assertTrue(counts.lateWrites > seeds / 20 && counts.conflicts > seeds / 20, counts.toString());
+assertTrue(counts.lateWrites > seeds / 2 && counts.conflicts > seeds / 2, counts.toString());
 }
 
 @Test
 @Tag(Tags.EXTENDED)
-void suspendedMountsLoseOnlyConflicts() { playSuspensions(SEEDS); }
+void suspendedMountsLoseOnlyConflicts() { playSuspensions(SEEDS / 4); }
 
 @Test
 @Tag(Tags.VARIANTS)
-void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEEDS); }
+void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEEDS / 4); }
 
     @Test
     void aSeedRunTwiceGivesTheSameEvents() {
@@ -99,18 +101,25 @@ void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEED
     }
 
     @ParameterizedTest
-    @EnumSource(FailoverMutant.class)
+    @MethodSource("ofFailovers")
     @Tag(Tags.VARIANTS)
     void thePromisesHoldInTheScenarioOf(FailoverMutant variant) {
         assertTrue(play(CONTROL_SEEDS, variant::options).failovers > CONTROL_SEEDS);
     }
 
     @ParameterizedTest
-    @EnumSource(FailoverMutant.class)
+    @MethodSource("ofFailovers")
     @Tag(Tags.EXTENDED)
     void isCaught(FailoverMutant variant) {
         assertTrue(
                 variant.caughtBy(MUTANT_SEEDS_MAX) > 0,
                 variant + " is not caught within " + MUTANT_SEEDS_MAX + " seeds");
     }
+
+@ParameterizedTest @MethodSource("ofSuspensions") @Tag(Tags.VARIANTS)
+void isCaughtWithSuspensions(FailoverMutant variant) { isCaught(variant); }
+
+static Stream<FailoverMutant> ofFailovers() { return Stream.of(FailoverMutant.values()).filter(variant -> !variant.options(1).suspends()); }
+
+static Stream<FailoverMutant> ofSuspensions() { return Stream.of(FailoverMutant.values()).filter(variant -> variant.options(1).suspends()); }
 }

@@ -1,5 +1,6 @@
 package org.keelfs.metadata.command;
 
+import java.util.stream.IntStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -38,7 +39,7 @@ import org.keelfs.wire.proto.MetadataProto.CommandResult;
  * @param commands up to {@link CommandQueue#BATCH_COMMANDS_MAX}
  * @param acknowledgedSequence the client has all answers up to here, so they are deleted
  * @param stamp for the audit log, which gets the commands in the same write
- * @param replay for commands from before a suspension, else null
+ * @param dropped in a {@link Replay}: the earlier commands of the batch that have failed. Else null
  */
 public record SubmitCommand(
         SessionId session,
@@ -47,7 +48,7 @@ public record SubmitCommand(
         long acknowledgedSequence,
         AuditStamp stamp,
         CommandObserver observer,
-        @Nullable Replay replay)
+        @Nullable List<IssuedCommand> dropped)
         implements MetadataCommand<List<CommandResult>> {
     /**
      * Answers that one record deletes. A command that waited for long can keep a great many. Each
@@ -102,12 +103,13 @@ public record SubmitCommand(
                                     rest,
                                     acknowledgedSequence,
                                     stamp,
-                                    observer,
-                                    replay));
+                                    observer, dropped == null ? null : failed(results)));
         }
         Invariant.check(last.isDone(), "the log applies a command at once");
         return last;
     }
+
+private List<IssuedCommand> failed(List<CommandResult> results) { return IntStream.range(0, results.size()).filter(i -> results.get(i).getErrno() != 0).mapToObj(commands::get).toList(); }
 
     /** Answers in the order of the commands, without leases. A full record ends the list early. */
     @Override
@@ -121,7 +123,7 @@ public record SubmitCommand(
         }
         List<CommandResult> results = new ArrayList<>(commands.size());
         long sequence = firstSequence;
-        var trail = new CommandTrail(tables, row);
+        var trail = new CommandTrail(tables, row);Replay replay = dropped == null ? null : Replay.after(dropped);
         for (IssuedCommand issued : commands) {
             boolean admitted = replay == null || replay.admits(issued.command());
             results.add(

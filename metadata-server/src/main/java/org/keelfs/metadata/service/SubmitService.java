@@ -380,7 +380,7 @@ public final class SubmitService {
                         batch.request.getAcknowledgedSequence(),
                         stamp,
                         observer,
-                        batch.request.getReplay() ? new Replay() : null);
+                        batch.request.getReplay() ? List.of() : null);
         var applied = command.submitTo(log);
         observer.onEnd(!applied.isCompletedExceptionally());
         if (batch.needs.stream().noneMatch(need -> need.kind() == LeaseNeed.Kind.RECALL_OTHERS)) {

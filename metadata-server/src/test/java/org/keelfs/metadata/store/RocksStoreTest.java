@@ -1,5 +1,6 @@
 package org.keelfs.metadata.store;
 
+import org.keelfs.metadata.command.RaiseFormatCommand;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -69,6 +70,9 @@ class RocksStoreTest {
         Files.delete(format);
         assertRefused("has no format number");
     }
+
+@Test void onlyTheSwitchLocksTheLastReleaseOut() throws IOException { try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+assertEquals("11\n", Files.readString(directory.resolve("format"))); var _ = store.change(new RaiseFormatCommand()::apply); assertEquals("12\n", Files.readString(directory.resolve("format"))); } }
 
     private void assertRefused(String reason) throws IOException {
         List<Path> before = files();

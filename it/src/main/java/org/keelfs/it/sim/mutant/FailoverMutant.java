@@ -81,7 +81,7 @@ JUDGES_BEFORE_THE_RECALL(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.Ju
 IGNORES_LOST_LOCKS(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresLostLocks::new),
 IGNORES_RELEASED_LOCKS(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresReleasedLocks::new),
 A_RENEWAL_REVIVES_LEASES(CACHES_ARE_COHERENT, null, SuspensionMutants::reviving),
-BREAKS_BEFORE_THE_RECORD(LEASES_SURVIVE, null, () -> LogMutants.with(SuspensionMutants.BreaksBeforeRecord::new)),
+BREAKS_BEFORE_THE_RECORD(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> LogMutants.with(SuspensionMutants.BreaksBeforeRecord::new)),
 TAKES_AN_OLD_BATCH(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearCancelled)),
 THE_QUEUE_SKIPS_A_FAILURE(FailoverPromise.COMMANDS_KEEP_THEIR_ORDER, null, () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearReplay)),
 READS_STAMP(FailoverPromise.ONLY_CONFLICTS_ARE_LOST, null, SuspensionMutants::stampingReads);
