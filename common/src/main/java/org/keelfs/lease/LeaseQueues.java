@@ -472,6 +472,14 @@ final class LeaseQueues {
                         .anyMatch(lease -> lease.session.isAt(Suspension.Stage.SUSPENDED));
     }
 
+    /** Whether a suspended session waits for a recalled lease of this one. */
+    boolean holdsUpResumption(LeaseSession holder) {
+        return requests.values().stream()
+                .filter(request -> request.session.isAt(Suspension.Stage.SUSPENDED))
+                .flatMap(request -> request.needs.stream())
+                .anyMatch(need -> holder.recalled.containsKey(need.inode()));
+    }
+
     void recall(HeldLease lease, LeaseMode keep, long nowNs, RecallEffects out) {
         LeaseSession session = lease.session;
         if (session.isAt(Suspension.Stage.SUSPENDED)) {

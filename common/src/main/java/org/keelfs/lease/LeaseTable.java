@@ -72,8 +72,14 @@ public final class LeaseTable {
         restartedNs = nowNs;
     }
 
-/** No call has reached this server since its start. So the time until now is no silence of its sessions. */
-public void onUnreached(long nowNs) { restartedNs = nowNs; sessions.values().forEach(session -> session.heardNs = nowNs); }
+    /**
+     * No call has reached this server since its start. So the time until now is no silence of its
+     * sessions.
+     */
+    public void onUnreached(long nowNs) {
+        restartedNs = nowNs;
+        sessions.values().forEach(session -> session.heardNs = nowNs);
+    }
 
     /** The sessions that this one waits for, by the inode whose lease it needs. */
     public Map<InodeId, Set<SessionId>> blockers(SessionId waiting) {
@@ -125,11 +131,12 @@ public void onUnreached(long nowNs) { restartedNs = nowNs; sessions.values().for
         return true;
     }
 
-    private static boolean isExcused(
-            LeaseSession s, boolean progressed, long nowNs, LeaseEffects out) {
+    /** All programs of a returning host wait for its leases, so silent nodes are no excuse then. */
+    private boolean isExcused(LeaseSession s, boolean progressed, long nowNs, LeaseEffects out) {
         HeldLease oldest = s.recalled.isEmpty() ? null : s.recalled.values().iterator().next();
         return oldest != null
                 && oldest.object instanceof InodeId inode
+                && ((progressed && oldest.mode == LeaseMode.WRITE) || !queues.holdsUpResumption(s))
                 && out.excuses(
                         s.id,
                         inode,

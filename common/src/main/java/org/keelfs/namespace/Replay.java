@@ -1,7 +1,7 @@
 package org.keelfs.namespace;
 
-import java.util.List;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.model.InodeId;
@@ -17,9 +17,13 @@ public final class Replay {
     private boolean stopped;
 
     /** The rule behind these failed commands. */
-public static Replay after(List<IssuedCommand> failed) { var replay = new Replay(); failed.forEach(issued -> replay.onFailed(issued.command())); return replay; }
+    public static Replay after(List<IssuedCommand> failed) {
+        var replay = new Replay();
+        failed.forEach(issued -> replay.onFailed(issued.command()));
+        return replay;
+    }
 
-/** Whether the next command may run. */
+    /** Whether the next command may run. */
     public boolean admits(NamespaceCommand<?> command) {
         return switch (command) {
             case WriteBackCommand writeBack -> !withoutContents.contains(writeBack.inode());
@@ -30,13 +34,29 @@ public static Replay after(List<IssuedCommand> failed) { var replay = new Replay
 
     /** A command has failed, or was not admitted. */
     public void onFailed(NamespaceCommand<?> command) {
-        stopped |= !(command instanceof WriteBackCommand || command instanceof PinCommand);
+        stopped |=
+                !(command instanceof WriteBackCommand
+                        || command instanceof PinCommand
+                        || setsOnlyTimes(command));
         if (beginsContents(command) instanceof InodeId file) {
             withoutContents.add(file);
         }
     }
 
-    /** Whether a program misses something without this command. Times and pins do not count. */
+    /** Whether this is utimensat(2), on which no later command depends. */
+    public static boolean setsOnlyTimes(NamespaceCommand<?> command) {
+        return command instanceof SetAttributesCommand set
+                && set.mode() == null
+                && set.uid() == null
+                && set.gid() == null
+                && set.size() == null
+                && set.flags() == null;
+    }
+
+    /**
+     * Whether a program misses something without this command. Pins and the times of a write-back
+     * do not count.
+     */
     public static boolean isChange(NamespaceCommand<?> command) {
         return command instanceof WriteBackCommand writeBack
                 ? writeBack.size() != 0 || writeBack.killSuidgid()

@@ -71,7 +71,10 @@ public final class SessionReport {
                                 conflicts.getCount() > conflicts.getPathsCount() ? ", ..." : "",
                                 Instant.ofEpochMilli(conflicts.getLastMs())
                                         .truncatedTo(ChronoUnit.SECONDS));
-        return new Concern("conflict:" + mount.getSession() + ":" + conflicts.getLastMs(), text, Duration.ZERO);
+        return new Concern(
+                "conflict:" + mount.getSession() + ":" + conflicts.getLastMs(),
+                text,
+                Duration.ZERO);
     }
 
     private static String name(MountStatus mount) {

@@ -1,21 +1,24 @@
 package org.keelfs.base;
 
-import org.junit.jupiter.api.Test;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-class PauseDetectorTest {
-private long nowNs;
+import org.junit.jupiter.api.Test;
 
-@Test void aTimeoutBeginsAgainAfterAPause() {
-var pauses = new PauseDetector(TransferProgress.NONE, () -> nowNs);
-var deadlines = new Deadlines(1_000, pauses);
-long passedNs = System.nanoTime();
-assertTrue(deadlines.isOver(passedNs));
-nowNs += 70_000_000_000L;
-assertFalse(deadlines.isOver(passedNs), "before the next tick");
-pauses.tick();
-assertFalse(deadlines.isOver(passedNs));
-nowNs += 1_000_000_000;
-assertTrue(deadlines.isOver(passedNs));
-} }
+class PauseDetectorTest {
+    private long nowNs;
+
+    @Test
+    void aTimeoutBeginsAgainAfterAPause() {
+        var pauses = new PauseDetector(TransferProgress.NONE, () -> nowNs);
+        var deadlines = new Deadlines(1_000, pauses);
+        long passedNs = System.nanoTime();
+        assertTrue(deadlines.isOver(passedNs));
+        nowNs += 70_000_000_000L;
+        assertFalse(deadlines.isOver(passedNs), "before the next tick");
+        pauses.tick();
+        assertFalse(deadlines.isOver(passedNs));
+        nowNs += 1_000_000_000;
+        assertTrue(deadlines.isOver(passedNs));
+    }
+}

@@ -326,14 +326,32 @@ class LeaseTableTest {
             assertTrue(out.evictions.isEmpty());
         }
 
-@Test void progressDoesNotExcuseAReadLease() { open(A, B); ask(A, LeaseNeed.read(FILE)); ask(B, LeaseNeed.write(FILE));
-now += CONFIG.stallNs(); assertTrue(table.onRenew(A, 7, false, now, out)); table.onTick(now, out); assertFalse(table.isActive(A)); }
+        @Test
+        void progressDoesNotExcuseAReadLease() {
+            open(A, B);
+            ask(A, LeaseNeed.read(FILE));
+            ask(B, LeaseNeed.write(FILE));
+            now += CONFIG.stallNs();
+            assertTrue(table.onRenew(A, 7, false, now, out));
+            table.onTick(now, out);
+            assertFalse(table.isActive(A));
+        }
 
-@Test void aSuspendedSessionKeepsItsOtherLeasesForSevenDays() { open(A, B); table.allowSuspension(A, 0); ask(A, LeaseNeed.write(FILE), LeaseNeed.write(DIRECTORY));
-table.onSuspended(A, 5, 5, 0, now, out); ask(B, LeaseNeed.read(FILE)); assertEffects("granted 1", "granted 2");
-assertEquals(LeaseMode.NONE, table.held(A, FILE).mode()); assertEquals(LeaseMode.WRITE, table.held(A, DIRECTORY).mode());
-table.onTick(now + LeaseTable.SUSPENDED_NS_MAX - 1, out); assertTrue(table.isSuspended(A));
-table.onTick(now + LeaseTable.SUSPENDED_NS_MAX, out); assertTrue(out.evictions.contains(A)); }
+        @Test
+        void aSuspendedSessionKeepsItsOtherLeasesForSevenDays() {
+            open(A, B);
+            table.allowSuspension(A, 0);
+            ask(A, LeaseNeed.write(FILE), LeaseNeed.write(DIRECTORY));
+            table.onSuspended(A, 5, 5, 0, now, out);
+            ask(B, LeaseNeed.read(FILE));
+            assertEffects("granted 1", "granted 2");
+            assertEquals(LeaseMode.NONE, table.held(A, FILE).mode());
+            assertEquals(LeaseMode.WRITE, table.held(A, DIRECTORY).mode());
+            table.onTick(now + LeaseTable.SUSPENDED_NS_MAX - 1, out);
+            assertTrue(table.isSuspended(A));
+            table.onTick(now + LeaseTable.SUSPENDED_NS_MAX, out);
+            assertTrue(out.evictions.contains(A));
+        }
 
         @Test
         void aHolderThatRenewsWithoutProgressIsEvicted() {
@@ -419,7 +437,13 @@ table.onTick(now + LeaseTable.SUSPENDED_NS_MAX, out); assertTrue(out.evictions.c
             assertEffects("evict s1", "granted 1");
         }
 
-@Test void aSlowStartDoesNotUseUpTheGracePeriod() { table.onRestart(Map.of(A, 30 * SECOND), now); table.onUnreached(now + 200 * SECOND); table.onTick(now + 234 * SECOND, out); assertEffects(); }
+        @Test
+        void aSlowStartDoesNotUseUpTheGracePeriod() {
+            table.onRestart(Map.of(A, 30 * SECOND), now);
+            table.onUnreached(now + 200 * SECOND);
+            table.onTick(now + 234 * SECOND, out);
+            assertEffects();
+        }
 
         @Test
         void aCommandUnderAReclaimedLeaseDoesNotWaitForTheOthers() {

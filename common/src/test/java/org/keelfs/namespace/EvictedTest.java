@@ -55,8 +55,14 @@ class EvictedTest {
         assertFalse(Evicted.couldReach(tables, writtenBy(0)));
     }
 
-@Test void anEpochFromBeforeASuspensionNeedsAFenceAlsoAfterTheReturn() { SessionId id = open(3).id();
-assertFalse(Evicted.couldReach(tables, writtenBy(3)));
-assertEquals(9, Suspensions.suspend(tables, id, 9, 1)); assertTrue(Suspensions.resume(tables, id, List.of(), 2));
-assertTrue(Evicted.couldReach(tables, writtenBy(3))); assertTrue(Evicted.isAny(tables)); assertEquals(0, tables.counter(Counter.SUSPENDED_AT)); }
+    @Test
+    void anEpochFromBeforeASuspensionNeedsAFenceAlsoAfterTheReturn() {
+        SessionId id = open(3).id();
+        assertFalse(Evicted.couldReach(tables, writtenBy(3)));
+        assertEquals(9, Suspensions.suspend(tables, id, 9, 1));
+        assertTrue(Suspensions.resume(tables, id, List.of(), 2));
+        assertTrue(Evicted.couldReach(tables, writtenBy(3)));
+        assertTrue(Evicted.isAny(tables));
+        assertEquals(0, tables.counter(Counter.SUSPENDED_AT));
+    }
 }

@@ -228,9 +228,7 @@ public final class LayoutTable<R extends ChunkRequest> {
         }
         PackedChunkRow packed = id == null || row != null ? null : tables.packs().packed(id);
         LayoutDecision decision =
-                packed == null
-                        ? decide(request, row, ask, nowNs)
-                        : rules.decidePacked(ask);
+                packed == null ? decide(request, row, ask, nowNs) : rules.decidePacked(ask);
         if (inFile && decision.makesChunk() && !ask.isOnlyReference(row)) {
             QuotaBound.requireChunk(
                     tables,
@@ -262,13 +260,17 @@ public final class LayoutTable<R extends ChunkRequest> {
                 null);
     }
 
-    private LayoutDecision decide(R request, @Nullable ChunkRow row, LayoutRules.Ask ask, long nowNs) {
-Sealing sealing = row == null ? null : sealings.get(row.id());
-boolean sealerLives = row != null && sealing != null && lives(row, sealing);
-LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
-return decision == LayoutDecision.GO_ON && isFromBeforeSuspension(request, row) ? LayoutDecision.FRESH : decision; }
+    private LayoutDecision decide(
+            R request, @Nullable ChunkRow row, LayoutRules.Ask ask, long nowNs) {
+        Sealing sealing = row == null ? null : sealings.get(row.id());
+        boolean sealerLives = row != null && sealing != null && lives(row, sealing);
+        LayoutDecision decision = rules.decide(row, ask, sealing, sealerLives, nowNs);
+        return decision == LayoutDecision.GO_ON && isFromBeforeSuspension(request, row)
+                ? LayoutDecision.FRESH
+                : decision;
+    }
 
-/** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
+    /** Such an epoch never goes on: its writes would not stamp the file for later suspensions. */
     private boolean isFromBeforeSuspension(R request, @Nullable ChunkRow row) {
         return row != null
                 && row.lastWriter() == request.session.value()

@@ -148,8 +148,8 @@ final class ServerTerm implements RpcHandler, AutoCloseable {
     private long incarnation;
     private volatile boolean ended;
 
-/** The port opens only after the services have started. */
-private volatile boolean reached;
+    /** The port opens only after the services have started. */
+    private volatile boolean reached;
 
     /**
      * Starts all services. Waits for some commits.
@@ -205,7 +205,8 @@ private volatile boolean reached;
 
     @Override
     public void onRequest(RpcRequest rpc) {
-        reached = true; calls.onRequest(rpc);
+        reached = true;
+        calls.onRequest(rpc);
     }
 
     /** Runs a task of the services, one at a time. Drops the task if the term has ended. */
@@ -500,7 +501,10 @@ private volatile boolean reached;
     }
 
     private void tickLeases(LeaseTable table, LeaseDriver leases) {
-        if (!reached) { table.onUnreached(System.nanoTime()); } table.setLeasesMax(leasesMax());
+        if (!reached) {
+            table.onUnreached(System.nanoTime());
+        }
+        table.setLeasesMax(leasesMax());
         leases.tick(group.callDelayNs());
     }
 

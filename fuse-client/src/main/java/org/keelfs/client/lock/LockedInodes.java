@@ -2,8 +2,8 @@ package org.keelfs.client.lock;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
@@ -37,8 +37,8 @@ public final class LockedInodes {
     private final LongAdder ranges = new LongAdder();
     private final AtomicLong exposedNs = new AtomicLong(Long.MIN_VALUE);
 
-    /** Handles whose locks were lost with a session. Their programs still rely on the locks. */
-    private final Set<Long> lostHandles = ConcurrentHashMap.newKeySet();
+    /** Handles whose locks were lost, with the processes that still rely on the locks. */
+    private final Map<Long, List<Integer>> lostHandles = new ConcurrentHashMap<>();
 
     LockedInodes(LockCalls calls, Executor blocking, int host) {
         this.calls = calls;
@@ -52,7 +52,12 @@ public final class LockedInodes {
     }
 
     boolean isLost(long handle) {
-        return !lostHandles.isEmpty() && lostHandles.contains(handle);
+        return !lostHandles.isEmpty() && lostHandles.containsKey(handle);
+    }
+
+    /** The processes that have lost a lock, until they close its handle. */
+    public List<Integer> processesWithLostLocks() {
+        return lostHandles.values().stream().flatMap(List::stream).distinct().toList();
     }
 
     void onReleased(long handle) {
@@ -138,14 +143,16 @@ public final class LockedInodes {
     /** Returns whether a program had locks. */
     private boolean lose(LockedInode s) {
         synchronized (s) {
-            return markLost(s, s.lose());
+            return markLost(s, s.own.held(), s.lose());
         }
     }
 
-    private boolean markLost(LockedInode s, List<Long> handles) {
+    private boolean markLost(LockedInode s, List<RangeLock> held, List<Long> handles) {
         if (!handles.isEmpty()) {
             LOG.error("{}: file locks are lost; their handles get EIO from now on", s.inode);
-            lostHandles.addAll(handles);
+            List<Integer> processes =
+                    held.stream().map(lock -> (int) lock.process()).distinct().toList();
+            handles.forEach(handle -> lostHandles.put(handle, processes));
         }
         return !handles.isEmpty();
     }
@@ -157,7 +164,7 @@ public final class LockedInodes {
     public void revoke(InodeId id) {
         if (find(id) instanceof LockedInode s) {
             synchronized (s) {
-                if (markLost(s, s.lockingHandles())) {
+                if (markLost(s, s.own.held(), s.lockingHandles())) {
                     s.own.held().forEach(lock -> s.giveUp(lock.owner()));
                     s.stopLocalWaits();
                     calls.finishLater(s);

@@ -40,7 +40,6 @@ import org.keelfs.namespace.IssuedCommand;
 import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
 import org.keelfs.namespace.PinCommand;
-import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.SessionRow;
 import org.keelfs.namespace.SetXattrCommand;
 import org.keelfs.namespace.VolumeOwner;
@@ -539,9 +538,10 @@ public final class NamespaceWriter {
             }
             for (int i = 0; i < results.size(); i++) {
                 Item<IssuedCommand> item = next.batch.items().get(i);
-                if (results.get(i).getErrno() != 0) {
-                    reports.add(replay.onFailed(item));
-                    losses += Replay.isChange(item.payload().command()) ? 1 : 0;
+                if (results.get(i).getErrno() != 0
+                        && replay.onFailed(item) instanceof Runnable report) {
+                    reports.add(report);
+                    losses++;
                 }
             }
         }

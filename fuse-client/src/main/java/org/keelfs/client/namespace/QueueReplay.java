@@ -96,10 +96,21 @@ final class QueueReplay {
         }
     }
 
-    /** Returns what the caller runs without the lock. */
-    Runnable onFailed(Item<IssuedCommand> item) {
-        rule.onFailed(item.payload().command());
-        return () -> target.onDropped(item.payload().command(), subjects(item), parents(item));
+    /**
+     * Returns the report that the caller runs without the lock, or null if no program misses
+     * anything.
+     */
+    @Nullable Runnable onFailed(Item<IssuedCommand> item) {
+        NamespaceCommand<?> command = item.payload().command();
+        rule.onFailed(command);
+        // Another host's new name would have replaced these times anyway.
+        boolean outdatedTimes =
+                Replay.setsOnlyTimes(command)
+                        && item.expected().inode() instanceof Attributes inode
+                        && inode.isDirectory();
+        return outdatedTimes || !Replay.isChange(command)
+                ? null
+                : () -> target.onDropped(command, subjects(item), parents(item));
     }
 
     void end() {

@@ -44,6 +44,7 @@ final class AttributeOperations {
     private static final int COUNTED_CHUNKS_MAX = 64;
 
     private final Leases leases;
+    private final LossGuard guard;
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
@@ -64,6 +65,7 @@ final class AttributeOperations {
             int chunkBytes) {
         this.locks = locks;
         this.leases = parts.leases();
+        this.guard = parts.guard();
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.data = parts.data();
@@ -135,6 +137,7 @@ final class AttributeOperations {
         try (Reservation room = quotas.grow(call, inode, size);
                 FileState state = states.locked(call, inode)) {
             locks.check(change.handle());
+            guard.beforeChange(call, inode);
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {
@@ -229,6 +232,7 @@ final class AttributeOperations {
 
     /** Truncates a file in open(O_TRUNC). The caller has locked the state and uses the lease. */
     void truncateLocked(Call call, FileState state) {
+        guard.beforeChange(call, state.inode);
         var change =
                 new AttributeChange(
                         null, null, null, 0L, null, null, null, 1, call.mustKillSuidGid());

@@ -312,7 +312,7 @@ final class CopyOperations {
 
     private long cloneLocked(
             Call call, WholeChunks chunks, long sectors, FileState from, FileState to) {
-        files.checkLocks(chunks.range.targetHandle);
+        files.requireNoLoss(call, to.inode, chunks.range.targetHandle);
         OwnedFile target = to.owned();
         long end = chunks.range.to + chunks.range.length;
         if (target.size() < chunks.range.to && target.trimBound() > target.size()) {

@@ -38,6 +38,7 @@ final class FileOperations {
 
     private final NamespaceWriter writer;
     private final Leases leases;
+    private final LossGuard guard;
     private final MetadataCache cache;
     private final FileData data;
     private final FileStates states;
@@ -61,6 +62,7 @@ final class FileOperations {
             FreeSpace freeSpace) {
         this.writer = parts.writer();
         this.leases = parts.leases();
+        this.guard = parts.guard();
         this.cache = parts.cache();
         this.data = parts.data();
         this.states = parts.states();
@@ -125,9 +127,10 @@ final class FileOperations {
         }
     }
 
-    /** Throws EIO when locks of this handle are lost. Call it under the lease. */
-    void checkLocks(long handle) {
+    /** Throws EIO when the caller relies on something that is lost. Call it under the lease. */
+    void requireNoLoss(Call call, InodeId inode, long handle) {
         locks.check(handle);
+        guard.beforeChange(call, inode);
     }
 
     private int fillPages(Call call, InodeId inode, long offset, ByteBuffer target) {
@@ -288,7 +291,7 @@ final class FileOperations {
         }
         try (FileState state = states.locked(call, inode)) {
             // A locked state takes no new grant, so a lost session fails the write.
-            locks.check(handle);
+            requireNoLoss(call, inode, handle);
             if (write.fromPageCache() && state.pages.stale.get() > 0) {
                 state.errors.add(Errno.EIO);
                 throw new FsException(Errno.EIO, inode + ": a mapped page is lost with its lease");

@@ -20,7 +20,9 @@ import org.keelfs.lease.LateChanges;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.lease.LeaseVerdict;
 import org.keelfs.model.InodeId;
+import org.keelfs.namespace.LinkCommand;
 import org.keelfs.namespace.NamespaceCommand;
+import org.keelfs.namespace.RenameCommand;
 import org.keelfs.namespace.Replay;
 import org.keelfs.namespace.WriteBackCommand;
 import org.slf4j.Logger;
@@ -58,6 +60,11 @@ record Resumption(
             return;
         }
 
+        parts.guard()
+                .onResuming(
+                        verdicts.keySet().stream()
+                                .filter(inode -> verdicts.get(inode) != LeaseVerdict.KEPT)
+                                .toList());
         var late = new LateChanges(verdicts, locks.lastExposedNs());
         Set<InodeId> lost = new HashSet<>();
         Set<InodeId> replayed = new HashSet<>(queued);
@@ -137,6 +144,9 @@ record Resumption(
     private void dropStalePages(FileState state) {
         try {
             kernel.invalidateData(state.inode, 0, 0);
+            if (state.errors.hasUnreported()) {
+                onConflict(state.inode, "its mapped pages are dropped");
+            }
         } finally {
             state.pages.stale.decrementAndGet();
         }
@@ -161,10 +171,11 @@ record Resumption(
     @Override
     public void onDropped(
             NamespaceCommand<?> command, List<InodeId> subjects, List<InodeId> parents) {
-        if (!Replay.isChange(command)) {
-            return;
-        }
+
         parents.forEach(parts.states()::onLost);
+        if (command instanceof RenameCommand || command instanceof LinkCommand) {
+            subjects.forEach(parts.guard()::onNameDropped);
+        }
         for (InodeId inode : subjects) {
             parts.states().onLost(inode);
             onConflict(

@@ -42,6 +42,7 @@ final class UnlinkRenameOperations {
     private static final Name DOT_DOT = Name.of("..");
 
     private final Leases leases;
+    private final LossGuard guard;
     private final NamespaceWriter writer;
     private final MetadataCache cache;
     private final FileData data;
@@ -64,6 +65,7 @@ final class UnlinkRenameOperations {
             DirectoryPrefetcher prefetcher,
             FreeSpace freeSpace) {
         this.leases = parts.leases();
+        this.guard = parts.guard();
         this.writer = parts.writer();
         this.cache = parts.cache();
         this.data = parts.data();
@@ -81,6 +83,7 @@ final class UnlinkRenameOperations {
     void remove(Call call, InodeId parent, Name name, boolean directory) {
         NamespaceOperations.checkLength(name);
         Attributes victim = find(call, parent, name);
+        guard.beforeChange(call, victim.inode());
         try (Reservation room = quotas.unlink(call, victim)) {
             remove(call, parent, name, directory, victim);
             room.use();
@@ -290,6 +293,8 @@ final class UnlinkRenameOperations {
         Attributes source = names.find(call, oldParent, oldName);
         Attributes victim = findOrNull(call, newParent, newName);
         InodeId lookedUp = victim == null ? newParent : victim.inode();
+        guard.beforeChange(call, source.inode());
+        guard.beforeChange(call, lookedUp);
         var command = new RenameCommand(oldParent, oldName, newParent, newName, flags, lookedUp);
         boolean exchanges = (flags & RenameCommand.EXCHANGE) != 0;
         try (Reservation there = quotas.move(call, source, oldParent, newParent, victim);

@@ -102,6 +102,7 @@ public final class Vfs implements FileSystem {
     private final InodePermissions permissions;
     private final PackedFiles packed;
     private final Resumption resumption;
+    private final LossGuard guard;
 
     /**
      * @param session open
@@ -123,7 +124,8 @@ public final class Vfs implements FileSystem {
         this.root = new InodeId(session.volume().getRoot());
         this.kernel = new RootedKernelCache(kernelCache, root);
         var meta = new NamespaceClient(session, writer::drain, writer::awaitDecided);
-        this.kernelNames = kernelNames(session, leases, cache, kernel);this.moved = new MovedFiles(latestLookups, kernel);
+        this.kernelNames = kernelNames(session, leases, cache, kernel);
+        this.moved = new MovedFiles(latestLookups, kernel);
         this.states = new FileStates(leases.deadlines());
         this.leases = leases;
         this.writer = writer;
@@ -137,7 +139,8 @@ public final class Vfs implements FileSystem {
         this.quotas =
                 new MountQuotas(
                         session, reader, new UnsentUsage(writer, data, states, sizes, kept));
-        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas);
+        this.guard = new LossGuard(fileLocks.events());
+        var parts = new VfsParts(leases, writer, cache, data, states, reader, pins, quotas, guard);
         this.accessTimes =
                 new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
         this.locks = new LockOperations(fileLocks, writer);
@@ -183,7 +186,16 @@ public final class Vfs implements FileSystem {
                         session::execute);
     }
 
-private static KernelNames kernelNames(MetadataSession session, Leases leases, MetadataCache cache, KernelCache kernel) { return new KernelNames(directory -> InodePermissions.mayKeepNames(session.rights(), cache, directory) ? leases.coveredNs(directory) : 0, session::execute, kernel); }
+    private static KernelNames kernelNames(
+            MetadataSession session, Leases leases, MetadataCache cache, KernelCache kernel) {
+        return new KernelNames(
+                directory ->
+                        InodePermissions.mayKeepNames(session.rights(), cache, directory)
+                                ? leases.coveredNs(directory)
+                                : 0,
+                session::execute,
+                kernel);
+    }
 
     /** Sends what the mount decides itself. A thread must run this until the mount ends. */
     public Runnable sender() {
@@ -585,6 +597,7 @@ private static KernelNames kernelNames(MetadataSession session, Leases leases, M
 
     @Override
     public Opened openDirectory(Call call, InodeId inode, int flags) {
+        guard.requireMoved(in(inode)); // rm -r would empty it.
         return directories.open(call, in(inode));
     }
 

@@ -18,4 +18,5 @@ record VfsParts(
         FileStates states,
         InodeReader reader,
         Pins pins,
-        MountQuotas quotas) {}
+        MountQuotas quotas,
+        LossGuard guard) {}

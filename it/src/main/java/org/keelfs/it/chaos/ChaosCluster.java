@@ -201,37 +201,64 @@ final class ChaosCluster {
         cluster.servers().setCutOff(running(node), false);
     }
 
-/** The other mount looks at all files meanwhile, and so breaks the leases. */
-void pauseMount(int mount, Duration time) {
-withoutConflicts(() -> {
-note("mount%d is paused for at least %d s".formatted(mount, time.toSeconds()));
-cluster.pause(running("mount" + mount));
-runFor(time);
-// du ends with 1 if a workload removes a file meanwhile.
-Shell.bash(Path.of("/"), Map.of("OTHER", cluster.mount(mount % MOUNTS + 1).toString()), "du -s \"$OTHER\" || true", STEP_TIMEOUT).orThrow();
-cluster.resume("mount" + mount);
-});
-}
+    /** The other mount looks at all files meanwhile, and so breaks the leases. */
+    void pauseMount(int mount, Duration time) {
+        withoutConflicts(
+                () -> {
+                    note("mount%d is paused for at least %d s".formatted(mount, time.toSeconds()));
+                    cluster.pause(running("mount" + mount));
+                    runFor(time);
+                    // du ends with 1 if a workload removes a file meanwhile.
+                    Shell.bash(
+                                    Path.of("/"),
+                                    Map.of("OTHER", cluster.mount(mount % MOUNTS + 1).toString()),
+                                    "du -s \"$OTHER\" || true",
+                                    STEP_TIMEOUT)
+                            .orThrow();
+                    cluster.resume("mount" + mount);
+                });
+    }
 
-/** The next leader suspends all mounts, and knows none of their leases. */
-void cutOffMounts(Duration time) {
-withoutConflicts(() -> {
-String old = leader();
-note("all mounts are cut off for %d s, and the leader %s restarts".formatted(time.toSeconds(), old));
-cluster.servers().setClientsCutOff(true);
-cluster.kill9(old);
-cluster.startServer(old);
-runFor(time);
-cluster.servers().setClientsCutOff(false);
-cluster.servers().awaitCaughtUp();
-});
-}
+    /** The next leader suspends all mounts, and knows none of their leases. */
+    void cutOffMounts(Duration time) {
+        withoutConflicts(
+                () -> {
+                    String old = leader();
+                    note(
+                            "all mounts are cut off for %d s, and the leader %s restarts"
+                                    .formatted(time.toSeconds(), old));
+                    cluster.servers().setClientsCutOff(true);
+                    cluster.kill9(old);
+                    cluster.startServer(old);
+                    runFor(time);
+                    cluster.servers().setClientsCutOff(false);
+                    cluster.servers().awaitCaughtUp();
+                });
+    }
 
-/** The first sync stores what was written under locks. The second one reports any loss. */
-private void withoutConflicts(Runnable fault) {
-Runnable sync = () -> IntStream.rangeClosed(1, MOUNTS).forEach(mount -> cluster.script("keelfs", List.of("sync", cluster.mount(mount).toString()), STEP_TIMEOUT).orThrow());
-workers.withoutSharing(() -> { sync.run(); runFor(Duration.ofSeconds(2)); fault.run(); sync.run(); });
-}
+    /** The first sync stores what was written under locks. The second one reports any loss. */
+    private void withoutConflicts(Runnable fault) {
+        Runnable sync =
+                () ->
+                        IntStream.rangeClosed(1, MOUNTS)
+                                .forEach(
+                                        mount ->
+                                                cluster.script(
+                                                                "keelfs",
+                                                                List.of(
+                                                                        "sync",
+                                                                        cluster.mount(mount)
+                                                                                .toString()),
+                                                                STEP_TIMEOUT)
+                                                        .orThrow());
+        workers.withoutSharing(
+                () -> {
+                    sync.run();
+                    runFor(Duration.ofSeconds(2));
+                    fault.run();
+                    sync.run();
+                });
+    }
 
     void degrade(String part, GrayFailure failure, Duration time) {
         String name = running(part);

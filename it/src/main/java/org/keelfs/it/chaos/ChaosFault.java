@@ -145,10 +145,20 @@ enum ChaosFault {
     },
 
     SLEEP("a mount is paused for up to 30 s, and the other one runs du") {
-@Override void inject(ChaosCluster cluster, Choice choice) { cluster.pauseMount(1 + choice.random().nextInt(ChaosCluster.MOUNTS), Duration.ofSeconds(5 + choice.random().nextInt(26))); } },
-UNPLUG("all mounts are cut off for up to 70 s, and miss a failover") {
-@Override void inject(ChaosCluster cluster, Choice choice) { cluster.cutOffMounts(Duration.ofSeconds(20 + choice.random().nextInt(51))); } },
-SLOW("the disk of a node is slow or hangs for up to 20 s") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.pauseMount(
+                    1 + choice.random().nextInt(ChaosCluster.MOUNTS),
+                    Duration.ofSeconds(5 + choice.random().nextInt(26)));
+        }
+    },
+    UNPLUG("all mounts are cut off for up to 70 s, and miss a failover") {
+        @Override
+        void inject(ChaosCluster cluster, Choice choice) {
+            cluster.cutOffMounts(Duration.ofSeconds(20 + choice.random().nextInt(51)));
+        }
+    },
+    SLOW("the disk of a node is slow or hangs for up to 20 s") {
         @Override
         void inject(ChaosCluster cluster, Choice choice) {
             cluster.degrade(choice.node(), diskFailure(choice), degraded(choice));

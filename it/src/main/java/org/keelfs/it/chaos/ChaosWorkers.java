@@ -1,7 +1,5 @@
 package org.keelfs.it.chaos;
 
-import java.util.concurrent.locks.ReentrantReadWriteLock;
-import java.util.concurrent.locks.ReadWriteLock;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -13,6 +11,8 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /** The threads that repeat the rounds of the workloads. Used by the main thread. */
 final class ChaosWorkers {
@@ -22,7 +22,8 @@ final class ChaosWorkers {
     private record Running(ChaosJob job, ChaosWorker worker, AtomicInteger rounds, Thread thread) {}
 
     private final List<Running> all = new ArrayList<>();
-    private final CountDownLatch stop = new CountDownLatch(1);private final ReadWriteLock sharing = new ReentrantReadWriteLock(true);
+    private final CountDownLatch stop = new CountDownLatch(1);
+    private final ReadWriteLock sharing = new ReentrantReadWriteLock(true);
     private final CompletableFuture<Throwable> firstFailure = new CompletableFuture<>();
 
     /** Starts a thread that does one round, and more until {@link #stop()}. */
@@ -44,17 +45,32 @@ final class ChaosWorkers {
         all.add(new Running(job, worker, rounds, thread));
     }
 
-private void round(ChaosWorkload workload, ChaosWorker worker, int round) throws IOException {
-if (!workload.sharesFiles()) { workload.round(worker, round); return; }
-sharing.readLock().lock();
-try { workload.round(worker, round); } finally { sharing.readLock().unlock(); }
-}
+    private void round(ChaosWorkload workload, ChaosWorker worker, int round) throws IOException {
+        if (!workload.sharesFiles()) {
+            workload.round(worker, round);
+            return;
+        }
+        sharing.readLock().lock();
+        try {
+            workload.round(worker, round);
+        } finally {
+            sharing.readLock().unlock();
+        }
+    }
 
-/** Runs a fault between two rounds of the workloads that share files. */
-void withoutSharing(Runnable fault) {
-try { sharing.writeLock().lockInterruptibly(); } catch (InterruptedException e) { throw new AssertionError("interrupted", e); }
-try { fault.run(); } finally { sharing.writeLock().unlock(); }
-}
+    /** Runs a fault between two rounds of the workloads that share files. */
+    void withoutSharing(Runnable fault) {
+        try {
+            sharing.writeLock().lockInterruptibly();
+        } catch (InterruptedException e) {
+            throw new AssertionError("interrupted", e);
+        }
+        try {
+            fault.run();
+        } finally {
+            sharing.writeLock().unlock();
+        }
+    }
 
     /** Waits for this time. Throws as soon as a workload has failed. */
     void watch(Duration time) {

@@ -22,8 +22,13 @@ interface ChaosWorkload {
         return Duration.ofSeconds(1);
     }
 
-/** Whether several mounts use the same files. Such a workload waits while a mount is silent: it would miss or lose unsynced changes by design. */
-default boolean sharesFiles() { return true; }
+    /**
+     * Whether several mounts use the same files. Such a workload waits while a mount is silent: it
+     * would miss or lose unsynced changes by design.
+     */
+    default boolean sharesFiles() {
+        return true;
+    }
 
     /** Runs once on the first mount, before all rounds. */
     default void prepare(ChaosWorker worker) throws IOException {}

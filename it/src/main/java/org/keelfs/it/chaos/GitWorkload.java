@@ -12,7 +12,10 @@ final class GitWorkload implements ChaosWorkload {
         return "git";
     }
 
-@Override public boolean sharesFiles() { return false; }
+    @Override
+    public boolean sharesFiles() {
+        return false;
+    }
 
     @Override
     public void round(ChaosWorker worker, int round) {

@@ -37,7 +37,10 @@ final class PackWorkload implements ChaosWorkload {
         return "packer";
     }
 
-@Override public boolean sharesFiles() { return false; }
+    @Override
+    public boolean sharesFiles() {
+        return false;
+    }
 
     @Override
     public Duration pause() {

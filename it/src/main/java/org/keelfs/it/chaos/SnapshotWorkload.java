@@ -60,7 +60,10 @@ final class SnapshotWorkload implements ChaosWorkload {
         return "snapshots";
     }
 
-@Override public boolean sharesFiles() { return false; }
+    @Override
+    public boolean sharesFiles() {
+        return false;
+    }
 
     @Override
     public String directory() {

@@ -271,8 +271,13 @@ public final class Cluster implements AutoCloseable {
         }
     }
 
-/** Whether any log shows that a session was suspended or evicted. */
-public boolean hasExpiredSession() { return parts().stream().filter(part -> part.startsWith("metadata")).map(this::log).anyMatch(log -> log.contains("is suspended: ") || log.contains("is evicted")); }
+    /** Whether any log shows that a session was suspended or evicted. */
+    public boolean hasExpiredSession() {
+        return parts().stream()
+                .filter(part -> part.startsWith("metadata"))
+                .map(this::log)
+                .anyMatch(log -> log.contains("is suspended: ") || log.contains("is evicted"));
+    }
 
     /** Starts all parts that do not run. */
     public Shell.Result tryUp(String... more) {

@@ -82,7 +82,8 @@ public final class HostNamespaces implements AutoCloseable {
                         """
                         .replace("$link", PREFIX + number)
                         .replace("$room", PREFIX + number)
-                        .replace("$port", "port" + OUTSIDE).replace("$address", addressOf(OUTSIDE)))
+                        .replace("$port", "port" + OUTSIDE)
+                        .replace("$address", addressOf(OUTSIDE)))
                 .orThrow();
     }
 

@@ -91,8 +91,10 @@ public final class MetadataServers {
         Objects.requireNonNull(hosts, "the servers share one network").setCutOff(name, cutOff);
     }
 
-/** Cuts all mounts and commands off from all servers, or ends that. Needs separate servers. */
-public void setClientsCutOff(boolean cutOff) { Objects.requireNonNull(hosts, "the servers share one network").setClientsCutOff(cutOff); }
+    /** Cuts all mounts and commands off from all servers, or ends that. Needs separate servers. */
+    public void setClientsCutOff(boolean cutOff) {
+        Objects.requireNonNull(hosts, "the servers share one network").setClientsCutOff(cutOff);
+    }
 
     void setLossy(String name, boolean lossy) {
         Objects.requireNonNull(hosts, "the servers share one network").setLossy(name, lossy);

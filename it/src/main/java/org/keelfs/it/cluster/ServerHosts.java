@@ -113,7 +113,9 @@ final class ServerHosts {
         Objects.requireNonNull(network).setCutOff(host(name), cutOff);
     }
 
-void setClientsCutOff(boolean cutOff) { Objects.requireNonNull(network).setCutOff(HostNamespaces.OUTSIDE, cutOff); }
+    void setClientsCutOff(boolean cutOff) {
+        Objects.requireNonNull(network).setCutOff(HostNamespaces.OUTSIDE, cutOff);
+    }
 
     void setLossy(String name, boolean lossy) {
         Objects.requireNonNull(network).setLossy(host(name), lossy);

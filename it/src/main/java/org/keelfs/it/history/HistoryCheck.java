@@ -102,7 +102,9 @@ public final class HistoryCheck {
         return new RecordedCall(
                 loss.mount(),
                 0,
-                RecordedCall.LOSS, object, loss.killed() ? List.of() : List.of(Long.toString(loss.newLifeNs())),
+                RecordedCall.LOSS,
+                object,
+                loss.killed() ? List.of() : List.of(Long.toString(loss.newLifeNs())),
                 loss.begunNs(),
                 loss.endedNs(),
                 0,

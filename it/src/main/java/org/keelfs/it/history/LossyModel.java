@@ -8,7 +8,9 @@ import java.util.Set;
 
 /**
  * An object behind mounts that may lose a suffix of their unsynced changes, like a host in a power
- * cut. They never lose anything else, nor anything that another mount may have seen. After a pause the lost changes may take effect once more: in order, after the wake-up, before the next answer of their mount, and never over the change of another mount.
+ * cut. They never lose anything else, nor anything that another mount may have seen. After a pause
+ * the lost changes may take effect once more: in order, after the wake-up, before the next answer
+ * of their mount, and never over the change of another mount.
  */
 final class LossyModel<S> {
     private final ObjectModel<S> model;
@@ -39,14 +41,18 @@ final class LossyModel<S> {
      * @param unsynced in the order in which they happened
      * @param losses how often each mount has lost what it had, from mount 1 on
      */
-    record State<S>(S now, List<Change<S>> unsynced, List<Integer> losses, List<HiddenChanges<S>> hidden) {}
+    record State<S>(
+            S now, List<Change<S>> unsynced, List<Integer> losses, List<HiddenChanges<S>> hidden) {}
 
-/** What a paused mount may still send, oldest first. */
-record HiddenChanges<S>(int mount, long wakeNs, List<Change<S>> changes) {}
+    /** What a paused mount may still send, oldest first. */
+    record HiddenChanges<S>(int mount, long wakeNs, List<Change<S>> changes) {}
 
     State<S> initial() {
         return new State<>(
-                model.initial(), List.of(), java.util.Collections.nCopies(lossesInAll.size(), 0), List.of());
+                model.initial(),
+                List.of(),
+                java.util.Collections.nCopies(lossesInAll.size(), 0),
+                List.of());
     }
 
     private boolean mayStillLose(State<S> state, int mount) {
@@ -56,7 +62,8 @@ record HiddenChanges<S>(int mount, long wakeNs, List<Change<S>> changes) {}
     /** All possible states after this call. Empty when its answer is impossible. */
     Set<State<S>> after(Set<State<S>> states, RecordedCall call) {
         var next = new LinkedHashSet<State<S>>();
-        for (State<S> state : withLateChanges(states, call)) { switch (call.what()) {
+        for (State<S> state : withLateChanges(states, call)) {
+            switch (call.what()) {
                 case RecordedCall.LOSS -> lose(state, call, next);
                 case RecordedCall.SYNC -> next.add(call.isOpen() ? state : synced(state, call));
                 default -> step(state, call, next);
@@ -87,7 +94,8 @@ record HiddenChanges<S>(int mount, long wakeNs, List<Change<S>> changes) {}
             left.add(new Change<>(call.mount(), parts, state.now, after, call.endedNs()));
         }
         boolean conflicts = model.conflictsAsWhole() && !after.equals(state.now);
-return new State<>(after, List.copyOf(left), state.losses, conflicts ? List.of() : state.hidden);
+        return new State<>(
+                after, List.copyOf(left), state.losses, conflicts ? List.of() : state.hidden);
     }
 
     private static boolean isSyncedAtOnce(RecordedCall call) {
@@ -130,48 +138,66 @@ return new State<>(after, List.copyOf(left), state.losses, conflicts ? List.of()
         return new State<>(state.now, List.copyOf(left), state.losses, state.hidden);
     }
 
-private void lose(State<S> state, RecordedCall loss, Set<State<S>> next) {
-int mount = loss.mount();
-var losses = new ArrayList<>(state.losses);
-losses.set(mount - 1, losses.get(mount - 1) + 1);
-List<Integer> after = List.copyOf(losses);
-List<Change<S>> own = state.unsynced.stream().filter(c -> c.mount == mount).toList();
-boolean paused = !loss.arguments().isEmpty();
-List<Change<S>> others = state.unsynced.stream().filter(c -> c.mount != mount).toList();
-S now = state.now;
-// A mount that has kept its leases still has its unsynced changes.
-next.add(new State<>(now, paused ? state.unsynced : others, after, state.hidden));
-for (int i = own.size() - 1; i >= 0; i--) {
-now = model.undo(now, own.get(i).before, own.get(i).after);
-var hidden = new ArrayList<>(state.hidden);
-if (paused) { hidden.add(new HiddenChanges<>(mount, loss.number(0), own.subList(i, own.size()))); }
-next.add(new State<>(now, others, after, hidden));
-}
-}
+    private void lose(State<S> state, RecordedCall loss, Set<State<S>> next) {
+        int mount = loss.mount();
+        var losses = new ArrayList<>(state.losses);
+        losses.set(mount - 1, losses.get(mount - 1) + 1);
+        List<Integer> after = List.copyOf(losses);
+        List<Change<S>> own = state.unsynced.stream().filter(c -> c.mount == mount).toList();
+        boolean paused = !loss.arguments().isEmpty();
+        List<Change<S>> others = state.unsynced.stream().filter(c -> c.mount != mount).toList();
+        S now = state.now;
+        // A mount that has kept its leases still has its unsynced changes.
+        next.add(new State<>(now, paused ? state.unsynced : others, after, state.hidden));
+        for (int i = own.size() - 1; i >= 0; i--) {
+            now = model.undo(now, own.get(i).before, own.get(i).after);
+            var hidden = new ArrayList<>(state.hidden);
+            if (paused) {
+                hidden.add(new HiddenChanges<>(mount, loss.number(0), own.subList(i, own.size())));
+            }
+            next.add(new State<>(now, others, after, hidden));
+        }
+    }
 
-/** The states that a call may meet, if paused mounts have returned. */
-private Set<State<S>> withLateChanges(Set<State<S>> states, RecordedCall call) {
-var all = new LinkedHashSet<State<S>>();
-for (var todo = new ArrayDeque<>(states); !todo.isEmpty(); ) {
-State<S> state = todo.remove();
-var left = new ArrayList<HiddenChanges<S>>();
-for (HiddenChanges<S> late : state.hidden) {
-Change<S> first = late.changes.getFirst();
-if (call.endedNs() > late.wakeNs && model.undo(state.now, first.before, first.after).equals(state.now)) { todo.add(withFirstOf(state, late)); }
-if (late.mount != call.mount() || call.begunNs() < late.wakeNs || call.isOpen() || call.isLoss()) { left.add(late); }
-}
-all.add(state.hidden.isEmpty() ? state : new State<>(state.now, state.unsynced, state.losses, left));
-}
-return all;
-}
+    /** The states that a call may meet, if paused mounts have returned. */
+    private Set<State<S>> withLateChanges(Set<State<S>> states, RecordedCall call) {
+        var all = new LinkedHashSet<State<S>>();
+        for (var todo = new ArrayDeque<>(states); !todo.isEmpty(); ) {
+            State<S> state = todo.remove();
+            var left = new ArrayList<HiddenChanges<S>>();
+            for (HiddenChanges<S> late : state.hidden) {
+                Change<S> first = late.changes.getFirst();
+                if (call.endedNs() > late.wakeNs
+                        && model.undo(state.now, first.before, first.after).equals(state.now)) {
+                    todo.add(withFirstOf(state, late));
+                }
+                if (late.mount != call.mount()
+                        || call.begunNs() < late.wakeNs
+                        || call.isOpen()
+                        || call.isLoss()) {
+                    left.add(late);
+                }
+            }
+            all.add(
+                    state.hidden.isEmpty()
+                            ? state
+                            : new State<>(state.now, state.unsynced, state.losses, left));
+        }
+        return all;
+    }
 
-private State<S> withFirstOf(State<S> state, HiddenChanges<S> late) {
-Change<S> first = late.changes.getFirst();
-var hidden = new ArrayList<>(state.hidden);
-hidden.removeIf(each -> each.equals(late) || model.conflictsAsWhole());
-if (late.changes.size() > 1) { hidden.add(new HiddenChanges<>(late.mount, late.wakeNs, late.changes.subList(1, late.changes.size()))); }
-var unsynced = new ArrayList<>(state.unsynced);
-unsynced.add(first);
-return new State<>(model.redo(state.now, first.before, first.after), unsynced, state.losses, hidden);
-}
+    private State<S> withFirstOf(State<S> state, HiddenChanges<S> late) {
+        Change<S> first = late.changes.getFirst();
+        var hidden = new ArrayList<>(state.hidden);
+        hidden.removeIf(each -> each.equals(late) || model.conflictsAsWhole());
+        if (late.changes.size() > 1) {
+            hidden.add(
+                    new HiddenChanges<>(
+                            late.mount, late.wakeNs, late.changes.subList(1, late.changes.size())));
+        }
+        var unsynced = new ArrayList<>(state.unsynced);
+        unsynced.add(first);
+        return new State<>(
+                model.redo(state.now, first.before, first.after), unsynced, state.losses, hidden);
+    }
 }

@@ -48,7 +48,10 @@ public final class NamesModel implements ObjectModel<List<Long>> {
         return List.copyOf(undone);
     }
 
-@Override public boolean conflictsAsWhole() { return false; }
+    @Override
+    public boolean conflictsAsWhole() {
+        return false;
+    }
 
     @Override
     public @Nullable List<Long> after(List<Long> state, RecordedCall call) {

@@ -29,11 +29,18 @@ public interface ObjectModel<S> {
         return before;
     }
 
-/** Makes a change again that {@link #undo} has reversed. */
-default S redo(S now, S from, S to) { return undo(now, to, from); }
+    /** Makes a change again that {@link #undo} has reversed. */
+    default S redo(S now, S from, S to) {
+        return undo(now, to, from);
+    }
 
-/** Whether each change forbids the late changes of other mounts. False: these only need their old values. */
-default boolean conflictsAsWhole() { return true; }
+    /**
+     * Whether each change forbids the late changes of other mounts. False: these only need their
+     * old values.
+     */
+    default boolean conflictsAsWhole() {
+        return true;
+    }
 
     /**
      * Parts of the object that a call concerns, one bit each. A mount that uses a part sees all its

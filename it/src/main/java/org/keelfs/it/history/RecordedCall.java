@@ -31,7 +31,10 @@ public record RecordedCall(
     /** End of a call that was never answered. */
     public static final long NEVER = Long.MAX_VALUE;
 
-    /** Kind: the mount loses a suffix of its unsynced changes. A pause has the time of its end as the argument. */
+    /**
+     * Kind: the mount loses a suffix of its unsynced changes. A pause has the time of its end as
+     * the argument.
+     */
     public static final String LOSS = "loss";
 
     /** Kind: earlier changes of this mount are on stable storage. */

@@ -71,7 +71,8 @@ final class ServedDevice implements AutoCloseable {
     @Override
     public void close() throws IOException {
         process.destroyForcibly().onExit().join();
-        Files.deleteIfExists(socket); Files.deleteIfExists(Path.of(socket + ".unflushed"));
+        Files.deleteIfExists(socket);
+        Files.deleteIfExists(Path.of(socket + ".unflushed"));
         Files.delete(socket.getParent());
     }
 }

@@ -112,7 +112,12 @@ final class ChaosTest {
         assertNothingIsLeft();
     }
 
-@Test void nothingIsLostWhileMountsAreSilent() throws IOException { String said = chaos("--minutes 0 --metadata 3 --faults sleep,unplug".split(" ")).orThrow(); assertTrue(said.contains("Nothing is lost after 2 faults"), said); assertNothingIsLeft(); }
+    @Test
+    void nothingIsLostWhileMountsAreSilent() throws IOException {
+        String said = chaos("--minutes 0 --metadata 3 --faults sleep,unplug".split(" ")).orThrow();
+        assertTrue(said.contains("Nothing is lost after 2 faults"), said);
+        assertNothingIsLeft();
+    }
 
     @Test
     void nothingIsLostWhileServersAreDegraded() throws IOException {

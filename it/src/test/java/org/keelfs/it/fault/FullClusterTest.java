@@ -129,7 +129,8 @@ final class FullClusterTest {
         shell("for i in 1 2; do if cat $B/long/new; then exit 1; fi; done").orThrow();
         makeRoom();
         shell("seq 5000 | cmp - $B/long/new").orThrow();
-        assertFalse(cluster.log("mount1").contains("is gone: caches"), cluster.log("mount1"));assertFalse(cluster.log("mount1").contains("was suspended"), cluster.log("mount1"));
+        assertFalse(cluster.log("mount1").contains("is gone: caches"), cluster.log("mount1"));
+        assertFalse(cluster.log("mount1").contains("was suspended"), cluster.log("mount1"));
     }
 
     @Test

@@ -63,7 +63,9 @@ final class GrayFailureTest {
         programs.awaitCaughtUp();
         Cluster.await(PATIENCE, "quick disks", () -> !problems().contains("the disk of"));
         assertFalse(
-                (cluster.log("mount1") + cluster.log("mount2")).matches("(?s).*(is gone: caches|was suspended).*"), "a mount was evicted or suspended");
+                (cluster.log("mount1") + cluster.log("mount2"))
+                        .matches("(?s).*(is gone: caches|was suspended).*"),
+                "a mount was evicted or suspended");
     }
 
     private String problems() {

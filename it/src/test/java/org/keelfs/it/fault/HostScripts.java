@@ -1,19 +1,22 @@
 package org.keelfs.it.fault;
 
 import java.io.IOException;
-import java.util.List;
-import java.util.Map;
-import org.keelfs.it.cluster.Shell;
-import java.util.HashMap;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
 import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.Shell;
 
-/** Runs scripts that pause and kill the processes of a cluster. A script starts in an empty local directory. A, B and C are an empty directory as mount1, mount2 and mount3 see it. */
+/**
+ * Runs scripts that pause and kill the processes of a cluster. A script starts in an empty local
+ * directory. A, B and C are an empty directory as mount1, mount2 and mount3 see it.
+ */
 final class HostScripts implements AutoCloseable {
-private static final Duration TIMEOUT = Duration.ofMinutes(15);
-private static final String FUNCTIONS =
+    private static final Duration TIMEOUT = Duration.ofMinutes(15);
+    private static final String FUNCTIONS =
 """
 signal() { local s=$1 p; shift; for p; do kill -$s $(<$D/pid/$p.pid); done; }
 finish() { kill -CONT $(cat $D/pid/*.pid) || true; cleanup || true; kill -9 $(jobs -p) || true; }
@@ -47,36 +50,46 @@ serve() {
 }
 """;
 
-final Cluster cluster;
-private final Path directory;
+    final Cluster cluster;
+    private final Path directory;
 
-/** The directory of a cluster may be too deep for a socket. */
-private final Path sockets = Files.createTempDirectory("sockets");
+    /** The directory of a cluster may be too deep for a socket. */
+    private final Path sockets = Files.createTempDirectory("sockets");
 
-private int count;
+    private int count;
 
-HostScripts(Cluster.Builder cluster, Path directory) throws IOException {
-this.directory = directory;
-this.cluster = cluster.start(directory.resolve("run"));
-}
+    HostScripts(Cluster.Builder cluster, Path directory) throws IOException {
+        this.directory = directory;
+        this.cluster = cluster.start(directory.resolve("run"));
+    }
 
-/** Short leases, and bytes that stay unsent for as long as a script needs. */
-static Cluster.Builder withShortTerm() {
-return Cluster.builder().termMs(4_000).setting("lease-margin", "1s").setting("renew", "500ms").setting("heartbeat", "500ms").setting("dirty-age", "20s");
-}
+    /** Short leases, and bytes that stay unsent for as long as a script needs. */
+    static Cluster.Builder withShortTerm() {
+        return Cluster.builder()
+                .termMs(4_000)
+                .setting("lease-margin", "1s")
+                .setting("renew", "500ms")
+                .setting("heartbeat", "500ms")
+                .setting("dirty-age", "20s");
+    }
 
-void run(String script) {
-var variables = new HashMap<>(cluster.environment());
-variables.put("D", cluster.directory().toString());
-variables.put("KEELFS", System.getProperty("keelfs.root") + "/scripts/keelfs");
-variables.put("SOCKET", sockets.resolve("s" + ++count).toString());
-variables.put("N", "scene" + count);
-String begin = "A=$D/mnt1/$N B=$D/mnt2/$N C=$D/mnt3/$N; mkdir $N $A; cd $N; sync $A\n";
-Shell.bash(directory, variables, FUNCTIONS + begin + script, TIMEOUT).named(script).orThrow();
-}
+    void run(String script) {
+        var variables = new HashMap<>(cluster.environment());
+        variables.put("D", cluster.directory().toString());
+        variables.put("KEELFS", System.getProperty("keelfs.root") + "/scripts/keelfs");
+        variables.put("SOCKET", sockets.resolve("s" + ++count).toString());
+        variables.put("N", "scene" + count);
+        String begin = "A=$D/mnt1/$N B=$D/mnt2/$N C=$D/mnt3/$N; mkdir $N $A; cd $N; sync $A\n";
+        Shell.bash(directory, variables, FUNCTIONS + begin + script, TIMEOUT)
+                .named(script)
+                .orThrow();
+    }
 
-@Override
-public void close() {
-try (cluster) { Shell.run(directory, Map.of(), List.of("rm", "-r", sockets.toString()), TIMEOUT).orThrow(); }
-}
+    @Override
+    public void close() {
+        try (cluster) {
+            Shell.run(directory, Map.of(), List.of("rm", "-r", sockets.toString()), TIMEOUT)
+                    .orThrow();
+        }
+    }
 }

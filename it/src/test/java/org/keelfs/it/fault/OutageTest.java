@@ -1,17 +1,17 @@
 package org.keelfs.it.fault;
 
 import java.io.IOException;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.it.cluster.ClusterDirectory;
-import org.junit.jupiter.api.Tag;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AutoClose;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 
 /** Programs wait for servers that are away, and people can end the wait. */
@@ -19,17 +19,23 @@ import org.keelfs.it.cluster.Tags;
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.FAULTS)
 final class OutageTest {
-@TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
-static Path directory;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
 
-@AutoClose private HostScripts hosts;
+    @AutoClose private HostScripts hosts;
 
-@BeforeAll
-void start() throws IOException { hosts = new HostScripts(HostScripts.withShortTerm().setting("recall-stall", "5s").mounts(3), directory); }
+    @BeforeAll
+    void start() throws IOException {
+        hosts =
+                new HostScripts(
+                        HostScripts.withShortTerm().setting("recall-stall", "5s").mounts(3),
+                        directory);
+    }
 
-/** The outage is longer than the limit of one attempt. */
-@Test
-void aMountThatWaitsForNodesKeepsItsSession() { hosts.run(
+    /** The outage is longer than the limit of one attempt. */
+    @Test
+    void aMountThatWaitsForNodesKeepsItsSession() {
+        hosts.run(
 """
 mkdir $A/one $A/other; seq 5000 >expected; sync $A/*
 signal STOP node2 node3; cp expected $A/one/f; cp expected $A/other/g
@@ -37,10 +43,24 @@ ls -l $B/one & ls=$!; sync $A/other/g & sync=$!
 sleep 70; exits 0 $KEELFS waits $A; says node2
 signal CONT node2 node3; wait $ls; wait $sync
 cmp expected $B/one/f; cmp expected $B/other/g; is $(suspensions) 0
-"""); }
+""");
+    }
 
-@Test
-void aWaitingProgramCanBeKilled() { hosts.run(
+    @Test
+    void aFileWithoutNodesDoesNotKeepAHostFromResuming() {
+        hosts.run(
+"""
+head -c 8k /dev/zero >$A/f; sync $A/f; signal STOP node1 node2 node3
+dd if=/dev/urandom of=$A/f bs=4k count=1 conv=notrunc; signal STOP mount1
+dd if=$B/f of=/dev/null iflag=direct bs=4k & reader=$!
+await '[ $(suspensions) = 1 ]'; sleep 1; signal CONT mount1; timeout 90 mkdir $A/d
+signal CONT node1 node2 node3; wait $reader; sync $A/f; cmp $A/f $B/f
+""");
+    }
+
+    @Test
+    void aWaitingProgramCanBeKilled() {
+        hosts.run(
 """
 head -c 1M /dev/urandom >$B/read; sync $B/read; echo dirty >$A/dirty; stat $A/read; mkdir $B/d; stat $A/d
 signal STOP node1 node2 node3 metadata1; waiting=()
@@ -50,10 +70,12 @@ done
 sleep 2; kill -9 ${waiting[@]}
 for pid in ${waiting[@]}; do await "[ ! -e /proc/$pid ]"; done
 signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
-"""); }
+""");
+    }
 
-@Test
-void aForcedUnmountEndsAndNamesWhatIsNotSaved() { hosts.run(
+    @Test
+    void aForcedUnmountEndsAndNamesWhatIsNotSaved() {
+        hosts.run(
 """
 echo base >$C/f; sync $C/f
 signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1
@@ -61,6 +83,6 @@ sync $C/f & waiting=$!; sleep 1
 exits 3 $KEELFS umount -f $D/mnt3; says "not saved: .*$N/f"
 exits 1 wait $waiting; exits 1 grep " $D/mnt3 " /proc/mounts
 signal CONT node1 node2 node3 metadata1; remount3
-"""); }
-
+""");
+    }
 }

@@ -1,17 +1,17 @@
 package org.keelfs.it.fault;
 
 import java.io.IOException;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.it.cluster.ClusterDirectory;
-import org.junit.jupiter.api.Tag;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.TestInstance;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.AutoClose;
 import java.nio.file.Path;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.it.cluster.ClusterDirectory;
 import org.keelfs.it.cluster.Tags;
 
 /** A host stands still for longer than its leases last (docs/design/suspension.md). */
@@ -19,16 +19,21 @@ import org.keelfs.it.cluster.Tags;
 @Timeout(value = 300, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.EXTENDED)
 final class PausedHostTest {
-@TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
-static Path directory;
+    @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+    static Path directory;
 
-@AutoClose private HostScripts hosts;
+    @AutoClose private HostScripts hosts;
 
-@BeforeAll
-void start() throws IOException { hosts = new HostScripts(HostScripts.withShortTerm().nodes(1).replicas(1).mounts(3), directory); }
+    @BeforeAll
+    void start() throws IOException {
+        hosts =
+                new HostScripts(
+                        HostScripts.withShortTerm().nodes(1).replicas(1).mounts(3), directory);
+    }
 
-@Test
-void readersOnAnotherHostCostNothing() { hosts.run(
+    @Test
+    void readersOnAnotherHostCostNothing() {
+        hosts.run(
 """
 mkdir $A/repo source; git -C $A/repo init -q; seq 100 >$A/repo/a
 git -C $A/repo add a; git -C $A/repo commit -qm one; $KEELFS sync $A
@@ -40,10 +45,12 @@ signal CONT mount1
 for m in $A $B; do diff -r source $m/photos; git -C $m/repo fsck --strict; done
 is "$(git -C $B/repo status -s; git -C $B/repo log --format=%s | xargs)" 'two one'
 is $(logged "Conflict at /$N/") 0
-"""); }
+""");
+    }
 
-@Test
-void onlyTheFileThatAnotherHostHasChangedIsLost() { hosts.run(
+    @Test
+    void onlyTheFileThatAnotherHostHasChangedIsLost() {
+        hosts.run(
 """
 for f in both mine; do echo base >$A/$f; sync $A/$f; done
 program $A 'for (qw(both mine)) { open($f{$_}, "+<$d/$_"); syswrite($f{$_}, "late") }' \\
@@ -56,20 +63,55 @@ is "$(cat {$A,$B}/{both,mine} | xargs)" 'Base late Base late'
 await 'grep -qs late $D/mnt2/lost+found/*/*-both'
 await 'exits 0 admin status; grep -q "^conflict: .*/$N/both" said'
 await '[ $(logged "conflict: .*/$N/both") -gt 0 ]'
-"""); }
+""");
+    }
 
-/** A new owner of the file would trim them. */
-@Test
-void storedBytesBehindTheSizeOfTheServerStay() { hosts.run(
+    /** A new owner of the file would trim them. */
+    @Test
+    void storedBytesBehindTheSizeOfTheServerStay() {
+        hosts.run(
 """
 head -c 40M /dev/urandom >source; : >$A/f; sync $A/f
 program $A 'open(S, "<source"); open(F, "+<$d/f"); syswrite(F, $_) while sysread(S, $_, 1 << 20)' \\
   'syswrite(F, "end") && F->sync or die $!'
 signal STOP mount1; cat $B/f >/dev/null; touch go; signal CONT mount1; wait $program
 printf end >>source; cmp source $B/f
-"""); }
+""");
+    }
 
-@Test void aLockThatNobodyHasTakenStays() { hosts.run(
+    @Test
+    @Tag(Tags.FAULTS)
+    void aProgramThatHasLostItsLockWritesNoMore() {
+        hosts.run(
+"""
+echo base >$A/data; : >$A/lock; sync $A/*
+program $A 'open(L, "+<$d/lock"); flock(L, LOCK_EX); open(F, "+<$d/data")' \\
+  'print syswrite(F, "late") // $!; system("echo child >$d/data") or die'
+signal STOP mount1; flock $B/lock sh -c "echo next >$B/data"
+touch go; signal CONT mount1; wait $program
+is "$(<printed) $(<$B/data)" 'Input/output error next'; echo again >$A/data
+""");
+    }
+
+    /** The times of the directory are no conflict, but the name is one. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void aDroppedRenameCostsNoSyncedFile() {
+        hosts.run(
+"""
+mkdir $A/d; ls $A/d; for f in mail conf; do echo synced >$A/d/$f; done; sync $A/d/*
+signal STOP metadata1; : >$A/d/sent; sleep 0.3
+perl -e 'chdir shift; utime(1, 1, "."); open(F, ">free"); open(F, ">taken");
+  link("mail", "read") && rename("conf", "old") or die $!' $A/d
+signal STOP mount1; signal CONT metadata1; : >$B/d/taken; signal CONT mount1
+exits 1 rm $A/d/mail; exits 1 cp /dev/null $A/d/conf
+is "$(cat $B/d/{free,mail,conf} | xargs)" 'synced synced'; rm $A/d/mail
+""");
+    }
+
+    @Test
+    void aLockThatNobodyHasTakenStays() {
+        hosts.run(
 """
 echo base >$A/db; sync $A/db
 program $A 'open(F, "+<$d/db"); flock(F, LOCK_EX); syswrite(F, "late")' \\
@@ -77,11 +119,13 @@ program $A 'open(F, "+<$d/db"); flock(F, LOCK_EX); syswrite(F, "late")' \\
 signal STOP mount1; is $(<$B/db) base; signal CONT mount1
 touch go; await '[ -s printed ]'
 exits 1 flock -n $B/db true; is $(<$B/db) later
-"""); }
+""");
+    }
 
-/** The lock guards another file, which its next holder only reads. */
-@Test
-void noLateWriteLandsUnderALostLock() { hosts.run(
+    /** The lock guards another file, which its next holder only reads. */
+    @Test
+    void noLateWriteLandsUnderALostLock() {
+        hosts.run(
 """
 for release in '' 'close(L)'; do
   echo base >$A/data; : >$A/lock; sync $A/*
@@ -91,11 +135,13 @@ for release in '' 'close(L)'; do
   touch go; signal CONT mount1; wait $program
   is "$(<printed)" 'Input/output error'; is "$(cat {$A,$B}/data | xargs)" 'base base'
 done
-"""); }
+""");
+    }
 
-/** One batch is on its way at a time, so the paused server keeps the others in the queue. */
-@Test
-void queuedNamesArriveUpToTheFirstConflict() { hosts.run(
+    /** One batch is on its way at a time, so the paused server keeps the others in the queue. */
+    @Test
+    void queuedNamesArriveUpToTheFirstConflict() {
+        hosts.run(
 """
 mkdir $A/d; ls $A/d; : >$A/d/first; sync $A/d
 signal STOP metadata1
@@ -111,22 +157,27 @@ done
 for f in taken behind; do await "grep -qs A $D/mnt2/lost+found/*/*-$f"; done
 exits 1 test -e $A/d/behind; echo again >$A/d/behind; is $(<$B/d/behind) again
 admin fsck
-"""); }
+""");
+    }
 
-/** The snapshot may have unsynced bytes from before it, but no later ones. */
-@Test void aSleepingHostBlocksNoSnapshot() { hosts.run(
+    /** The snapshot may have unsynced bytes from before it, but no later ones. */
+    @Test
+    void aSleepingHostBlocksNoSnapshot() {
+        hosts.run(
 """
 echo base >$A/f; sync $A/f; printf late | dd of=$A/f conv=notrunc status=none
 signal STOP mount1
 exits 0 admin snapshot create $N; says mnt1
 signal CONT mount1; printf L | dd of=$A/f conv=notrunc,fsync status=none
 is $(<$B/f) Late; grep -Ex 'base|late' $D/mnt2/.snapshots/$N/$N/f
-"""); }
+""");
+    }
 
-/** The server restarts meanwhile, so only its rows know the conflict. */
-@Test
-@Tag(Tags.FAULTS)
-void ofTwoPausedWritersTheLaterOneWins() { hosts.run(
+    /** The server restarts meanwhile, so only its rows know the conflict. */
+    @Test
+    @Tag(Tags.FAULTS)
+    void ofTwoPausedWritersTheLaterOneWins() {
+        hosts.run(
 """
 echo base >$A/f; sync $A/f
 printf AAAA | dd of=$A/f conv=notrunc status=none; echo A >$A/a; signal STOP mount1
@@ -139,11 +190,13 @@ echo C >$C/c; sync $C/c
 signal CONT mount1 mount2
 exits 1 sync $A/f; sync $B/f $A/a $B/b
 for m in $A $B $C; do is "$(cat $m/{f,a,b} | xargs)" 'bBse A B'; done
-"""); }
+""");
+    }
 
-@Test
-@Tag(Tags.FAULTS)
-void aGuestKeepsItsDisk() { hosts.run(
+    @Test
+    @Tag(Tags.FAULTS)
+    void aGuestKeepsItsDisk() {
+        hosts.run(
 """
 admin block create $N --size 16M; serve $N; mkfifo commands
 stdbuf -oL qemu-io -f raw -t writeback $(<uri) <commands >printed 2>&1 & guest=$!
@@ -152,11 +205,13 @@ kill -STOP $server; admin block list; admin snapshot create $N; kill -CONT $serv
 is $(suspensions) 1
 printf '%s\\n' 'write -P 7 64k 64k' flush 'read -P 7 0 128k' >&5; exec 5>&-
 wait $guest; kill $server; wait $server
-"""); }
+""");
+    }
 
-@Test
-@Tag(Tags.FAULTS)
-void anAdministratorEvictsAHostThatIsSilent() { hosts.run(
+    @Test
+    @Tag(Tags.FAULTS)
+    void anAdministratorEvictsAHostThatIsSilent() {
+        hosts.run(
 """
 echo base >$A/evicted; sync $A/evicted; echo late >>$A/evicted
 signal STOP mount1
@@ -164,6 +219,6 @@ admin session evict $(admin session list | awk '/mnt1/ { print $1 }')
 admin session list >sessions; exits 1 grep mnt1 sessions
 signal CONT mount1; await 'grep -qs late $D/mnt2/lost+found/*/*-evicted'
 is $(<$A/evicted) base
-"""); }
-
+""");
+    }
 }

@@ -1,23 +1,29 @@
 package org.keelfs.it.fault;
 
-import org.keelfs.it.cluster.Tags;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.keelfs.it.cluster.Cluster;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.keelfs.it.cluster.ClusterDirectory;
-import org.junit.jupiter.api.Tag;
-import java.nio.file.Path;
+import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import java.io.IOException;
+import org.keelfs.it.cluster.Cluster;
+import org.keelfs.it.cluster.ClusterDirectory;
+import org.keelfs.it.cluster.Tags;
 
-/** Real programs go through a pause of their host and through an outage of 5 minutes, with default settings. */
+/**
+ * Real programs go through a pause of their host and through an outage of 5 minutes, with default
+ * settings.
+ */
 @Timeout(value = 20, unit = TimeUnit.MINUTES, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.WORKLOADS)
 final class ProgramsThroughOutageTest {
-/** git, PostgreSQL and qemu-io are on the first host. SQLite is on the two others: its lost locks would cost the other programs their unsent bytes. */
-private static final String PROGRAMS =
+    /**
+     * git, PostgreSQL and qemu-io are on the first host. SQLite is on the two others: its lost
+     * locks would cost the other programs their unsent bytes.
+     */
+    private static final String PROGRAMS =
 """
 repeat() { : >$1.done; (until [ -e stop ]; do "${@:2}"; echo >>$1.done; sleep 0.2; done) & loops+=($!); }
 progress() { for f in *.done; do await "[ \\$(wc -l <$f) -gt $(($(wc -l <$f) + 1)) ]"; done; }
@@ -41,9 +47,15 @@ repeat qemu qemu-io -f raw -t writeback $(<uri) -c 'write -z 0 1M' -c 'write -P 
 progress
 """;
 
-@Test
-void noProgramFailsWithoutAConflict(@TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS) Path directory) throws IOException {
-try (var hosts = new HostScripts(Cluster.builder().mounts(3), directory)) { hosts.run(PROGRAMS +
+    @Test
+    void noProgramFailsWithoutAConflict(
+            @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
+                    Path directory)
+            throws IOException {
+        try (var hosts = new HostScripts(Cluster.builder().mounts(3), directory)) {
+            hosts.run(
+                    PROGRAMS
+                            +
 """
 signal STOP mount1; kill -STOP $server
 du -s $B/{repo,pg}; admin block list; sleep 55
@@ -60,5 +72,7 @@ is "$(sqlite3 $A/db 'pragma integrity_check; select sum(n) from t' | xargs)" 'ok
 is $(ask 'select count(*) / 10 from pgbench_history') $(wc -l <pgbench.done)
 "${as[@]}" $bin/pg_ctl -s -w -m fast stop; "${as[@]}" $bin/pg_checksums -c -D $B/pg
 exits 1 grep 'PANIC\\|ERROR' $PGHOST/log
-"""); } }
+""");
+        }
+    }
 }

@@ -1,10 +1,10 @@
 package org.keelfs.it.history;
 
-import java.util.ArrayList;
-import java.time.Duration;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
@@ -65,41 +65,52 @@ final class FailoverHistoryTest {
         var _ = history("appends", "a");
     }
 
-/** Only here may mounts lose something: their conflicts. */
-@Test
-void pausedMountsNeverWriteOverOthers() throws InterruptedException {
-try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve("pauses"))) {
-run.makeObjects("pauses");
-run.start("pauses", PROGRAMS_PER_MOUNT, SEED, 210, "tl");
-var losses = new ArrayList<Loss>();
-losses.addAll(pause(run, List.of(1), 5, () -> {}));
-losses.addAll(pause(run, List.of(2), 13, () -> {}));
-losses.addAll(pause(run, List.of(1, 3), 20, () -> {}));
-losses.addAll(pause(run, List.of(2), 15, this::restartLeader));
-losses.addAll(pause(run, List.of(3), 90, () -> {}));
-run.join();
-run.assertLinearizable(losses, true);
-for (int mount = 1; mount <= MOUNTS; mount++) {
-String log = cluster.log("mount" + mount);
-assertTrue(log.contains("was suspended") && !log.contains("is gone: caches"), log);
-}
-}
-}
+    /** Only here may mounts lose something: their conflicts. */
+    @Test
+    void pausedMountsNeverWriteOverOthers() throws InterruptedException {
+        try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve("pauses"))) {
+            run.makeObjects("pauses");
+            run.start("pauses", PROGRAMS_PER_MOUNT, SEED, 210, "tl");
+            var losses = new ArrayList<Loss>();
+            losses.addAll(pause(run, List.of(1), 5, () -> {}));
+            losses.addAll(pause(run, List.of(2), 13, () -> {}));
+            losses.addAll(pause(run, List.of(1, 3), 20, () -> {}));
+            losses.addAll(pause(run, List.of(2), 15, this::restartLeader));
+            losses.addAll(pause(run, List.of(3), 90, () -> {}));
+            run.join();
+            run.assertLinearizable(losses, true);
+            for (int mount = 1; mount <= MOUNTS; mount++) {
+                String log = cluster.log("mount" + mount);
+                assertTrue(log.contains("was suspended") && !log.contains("is gone: caches"), log);
+            }
+        }
+    }
 
-private void restartLeader() { String leader = cluster.servers().leader(); cluster.kill9(leader); cluster.servers().start(leader); }
+    private void restartLeader() {
+        String leader = cluster.servers().leader();
+        cluster.kill9(leader);
+        cluster.servers().start(leader);
+    }
 
-private List<Loss> pause(HistoryRun run, List<Integer> mounts, int seconds, Runnable beforeWakeUp) throws InterruptedException {
-boolean _ = run.awaitEnd(Duration.ofSeconds(3));
-long begunNs = System.nanoTime();
-mounts.forEach(mount -> cluster.pause("mount" + mount));
-boolean _ = run.awaitEnd(Duration.ofSeconds(seconds));
-beforeWakeUp.run();
-long wakeNs = System.nanoTime();
-mounts.forEach(mount -> cluster.resume("mount" + mount));
-mounts.forEach(mount -> cluster.shell("ls " + cluster.mount(mount), Duration.ofMinutes(1)).orThrow());
-boolean _ = run.awaitEnd(Duration.ofSeconds(3));
-return mounts.stream().map(mount -> Loss.ofPause(mount, begunNs, wakeNs, System.nanoTime())).toList();
-}
+    private List<Loss> pause(
+            HistoryRun run, List<Integer> mounts, int seconds, Runnable beforeWakeUp)
+            throws InterruptedException {
+        boolean _ = run.awaitEnd(Duration.ofSeconds(3));
+        long begunNs = System.nanoTime();
+        mounts.forEach(mount -> cluster.pause("mount" + mount));
+        boolean _ = run.awaitEnd(Duration.ofSeconds(seconds));
+        beforeWakeUp.run();
+        long wakeNs = System.nanoTime();
+        mounts.forEach(mount -> cluster.resume("mount" + mount));
+        mounts.forEach(
+                mount ->
+                        cluster.shell("ls " + cluster.mount(mount), Duration.ofMinutes(1))
+                                .orThrow());
+        boolean _ = run.awaitEnd(Duration.ofSeconds(3));
+        return mounts.stream()
+                .map(mount -> Loss.ofPause(mount, begunNs, wakeNs, System.nanoTime()))
+                .toList();
+    }
 
     private List<CallLog> history(String name, String flags) throws InterruptedException {
         try (var run = new HistoryRun(cluster, MOUNTS, directory.resolve(name))) {

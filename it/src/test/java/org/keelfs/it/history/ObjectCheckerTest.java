@@ -101,13 +101,38 @@ class ObjectCheckerTest {
             fits(model);
         }
 
-private void hideAWriteUntilTime20() { call(1, 1, 2, "write 7", ""); call(1, 3, 25, "loss 20", ""); call(2, 9, 10, "read", "0"); }
+        private void hideAWriteUntilTime20() {
+            call(1, 1, 2, "write 7", "");
+            call(1, 3, 25, "loss 20", "");
+            call(2, 9, 10, "read", "0");
+        }
 
-@Test void theWriteOfAPausedMountAppearsOnlyAfterTheWakeUp() { hideAWriteUntilTime20(); call(2, 21, 22, "read", "7"); fits(model); call(2, 11, 12, "read", "7"); fails(model); }
+        @Test
+        void theWriteOfAPausedMountAppearsOnlyAfterTheWakeUp() {
+            hideAWriteUntilTime20();
+            call(2, 21, 22, "read", "7");
+            fits(model);
+            call(2, 11, 12, "read", "7");
+            fails(model);
+        }
 
-@Test void aLateWriteOverAnotherOneIsFound() { hideAWriteUntilTime20(); call(2, 11, 12, "write 8", ""); call(2, 13, 14, "write 0", ""); call(2, 21, 22, "read", "7"); fails(model); }
+        @Test
+        void aLateWriteOverAnotherOneIsFound() {
+            hideAWriteUntilTime20();
+            call(2, 11, 12, "write 8", "");
+            call(2, 13, 14, "write 0", "");
+            call(2, 21, 22, "read", "7");
+            fails(model);
+        }
 
-@Test void aLateWriteAfterAnAnswerOfItsMountIsFound() { hideAWriteUntilTime20(); call(1, 21, 22, "read", "0"); fits(model); call(2, 23, 24, "read", "7"); fails(model); }
+        @Test
+        void aLateWriteAfterAnAnswerOfItsMountIsFound() {
+            hideAWriteUntilTime20();
+            call(1, 21, 22, "read", "0");
+            fits(model);
+            call(2, 23, 24, "read", "7");
+            fails(model);
+        }
 
         @Test
         void aLossOfWhatWasSyncedIsFound() {

@@ -1,16 +1,15 @@
 package org.keelfs.it.sim;
 
-import java.util.stream.Stream;
-import org.junit.jupiter.params.provider.MethodSource;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.function.LongFunction;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.keelfs.it.cluster.Tags;
 import org.keelfs.it.sim.failover.FailoverCounts;
 import org.keelfs.it.sim.failover.FailoverOptions;
@@ -75,19 +74,24 @@ class FailoverSimulatorTest {
         playSwarm(LONG_SEEDS);
     }
 
-private static void playSuspensions(int seeds) {
-FailoverCounts counts = play(seeds, FailoverOptions::withSuspensions);
-LOG.info("{} seeds: {}", seeds, counts);
-assertTrue(counts.lateWrites > seeds / 2 && counts.conflicts > seeds / 2, counts.toString());
-}
+    private static void playSuspensions(int seeds) {
+        FailoverCounts counts = play(seeds, FailoverOptions::withSuspensions);
+        LOG.info("{} seeds: {}", seeds, counts);
+        assertTrue(
+                counts.lateWrites > seeds / 2 && counts.conflicts > seeds / 2, counts.toString());
+    }
 
-@Test
-@Tag(Tags.EXTENDED)
-void suspendedMountsLoseOnlyConflicts() { playSuspensions(SEEDS / 4); }
+    @Test
+    @Tag(Tags.EXTENDED)
+    void suspendedMountsLoseOnlyConflicts() {
+        playSuspensions(SEEDS / 4);
+    }
 
-@Test
-@Tag(Tags.VARIANTS)
-void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEEDS / 4); }
+    @Test
+    @Tag(Tags.VARIANTS)
+    void suspendedMountsLoseOnlyConflictsOverManySeeds() {
+        playSuspensions(LONG_SEEDS / 4);
+    }
 
     @Test
     void aSeedRunTwiceGivesTheSameEvents() {
@@ -116,10 +120,18 @@ void suspendedMountsLoseOnlyConflictsOverManySeeds() { playSuspensions(LONG_SEED
                 variant + " is not caught within " + MUTANT_SEEDS_MAX + " seeds");
     }
 
-@ParameterizedTest @MethodSource("ofSuspensions") @Tag(Tags.VARIANTS)
-void isCaughtWithSuspensions(FailoverMutant variant) { isCaught(variant); }
+    @ParameterizedTest
+    @MethodSource("ofSuspensions")
+    @Tag(Tags.VARIANTS)
+    void isCaughtWithSuspensions(FailoverMutant variant) {
+        isCaught(variant);
+    }
 
-static Stream<FailoverMutant> ofFailovers() { return Stream.of(FailoverMutant.values()).filter(variant -> !variant.options(1).suspends()); }
+    static Stream<FailoverMutant> ofFailovers() {
+        return Stream.of(FailoverMutant.values()).filter(variant -> !variant.options(1).suspends());
+    }
 
-static Stream<FailoverMutant> ofSuspensions() { return Stream.of(FailoverMutant.values()).filter(variant -> variant.options(1).suspends()); }
+    static Stream<FailoverMutant> ofSuspensions() {
+        return Stream.of(FailoverMutant.values()).filter(variant -> variant.options(1).suspends());
+    }
 }

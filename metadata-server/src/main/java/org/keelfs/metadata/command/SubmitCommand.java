@@ -1,10 +1,10 @@
 package org.keelfs.metadata.command;
 
-import java.util.stream.IntStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.audit.AuditStamp;
 import org.keelfs.audit.CommandTrail;
@@ -103,13 +103,19 @@ public record SubmitCommand(
                                     rest,
                                     acknowledgedSequence,
                                     stamp,
-                                    observer, dropped == null ? null : failed(results)));
+                                    observer,
+                                    dropped == null ? null : failed(results)));
         }
         Invariant.check(last.isDone(), "the log applies a command at once");
         return last;
     }
 
-private List<IssuedCommand> failed(List<CommandResult> results) { return IntStream.range(0, results.size()).filter(i -> results.get(i).getErrno() != 0).mapToObj(commands::get).toList(); }
+    private List<IssuedCommand> failed(List<CommandResult> results) {
+        return IntStream.range(0, results.size())
+                .filter(i -> results.get(i).getErrno() != 0)
+                .mapToObj(commands::get)
+                .toList();
+    }
 
     /** Answers in the order of the commands, without leases. A full record ends the list early. */
     @Override
@@ -123,7 +129,8 @@ private List<IssuedCommand> failed(List<CommandResult> results) { return IntStre
         }
         List<CommandResult> results = new ArrayList<>(commands.size());
         long sequence = firstSequence;
-        var trail = new CommandTrail(tables, row);Replay replay = dropped == null ? null : Replay.after(dropped);
+        var trail = new CommandTrail(tables, row);
+        Replay replay = dropped == null ? null : Replay.after(dropped);
         for (IssuedCommand issued : commands) {
             boolean admitted = replay == null || replay.admits(issued.command());
             results.add(

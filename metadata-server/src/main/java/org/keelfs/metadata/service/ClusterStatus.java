@@ -134,9 +134,13 @@ public final class ClusterStatus {
         reply.addAllOperations(
                 MountActivity.together(sessions.all().stream().map(Session::activity).toList()));
         reply.addAllFullQuotas(log.read(QuotaLists::nearlyFull));
-        addMounts(reply, now); return reply.build(); }
+        addMounts(reply, now);
+        return reply.build();
+    }
 
-private void addMounts(StatusReply.Builder reply, long now) { var bytes = new AtomicInteger(); sessions.all().stream()
+    private void addMounts(StatusReply.Builder reply, long now) {
+        var bytes = new AtomicInteger();
+        sessions.all().stream()
                 .map(session -> mount(session, now))
                 .sorted(
                         Comparator.comparing(SessionReport::isNotable)

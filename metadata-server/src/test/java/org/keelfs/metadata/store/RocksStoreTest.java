@@ -1,6 +1,5 @@
 package org.keelfs.metadata.store;
 
-import org.keelfs.metadata.command.RaiseFormatCommand;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -17,6 +16,7 @@ import java.util.function.Function;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.keelfs.metadata.command.RaiseFormatCommand;
 import org.keelfs.model.ChunkId;
 import org.keelfs.model.FileType;
 import org.keelfs.model.InodeId;
@@ -71,8 +71,14 @@ class RocksStoreTest {
         assertRefused("has no format number");
     }
 
-@Test void onlyTheSwitchLocksTheLastReleaseOut() throws IOException { try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
-assertEquals("11\n", Files.readString(directory.resolve("format"))); var _ = store.change(new RaiseFormatCommand()::apply); assertEquals("12\n", Files.readString(directory.resolve("format"))); } }
+    @Test
+    void onlyTheSwitchLocksTheLastReleaseOut() throws IOException {
+        try (RocksStore store = RocksStore.open(directory, StoreBudget.SMALL)) {
+            assertEquals("11\n", Files.readString(directory.resolve("format")));
+            var _ = store.change(new RaiseFormatCommand()::apply);
+            assertEquals("12\n", Files.readString(directory.resolve("format")));
+        }
+    }
 
     private void assertRefused(String reason) throws IOException {
         List<Path> before = files();

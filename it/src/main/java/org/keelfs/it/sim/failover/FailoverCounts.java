@@ -19,13 +19,14 @@ public final class FailoverCounts {
 
     public long commands;
     public long drops;
-    public long lostSessions;public long resumptions;
+    public long lostSessions;
+    public long resumptions;
 
-/** Writes that a mount has kept although their lease was broken. */
-public long lateWrites;
+    /** Writes that a mount has kept although their lease was broken. */
+    public long lateWrites;
 
-/** Writes that a mount has dropped when it resumed. */
-public long conflicts;
+    /** Writes that a mount has dropped when it resumed. */
+    public long conflicts;
 
     /** Adds the counts of another run. */
     public void add(FailoverCounts other) {
@@ -36,13 +37,17 @@ public long conflicts;
         lateEntries += other.lateEntries;
         commands += other.commands;
         drops += other.drops;
-        lostSessions += other.lostSessions;resumptions += other.resumptions; lateWrites += other.lateWrites; conflicts += other.conflicts;
+        lostSessions += other.lostSessions;
+        resumptions += other.resumptions;
+        lateWrites += other.lateWrites;
+        conflicts += other.conflicts;
     }
 
     @Override
     public String toString() {
         return ("%d failovers, %d with two leaders, %d calls taken by a deposed leader, %d entries lost,"
-                        + " %d left to the next leader, %d commands, %d dropped replicas, %d lost sessions," + " %d resumptions, %d late writes, %d conflicts")
+                        + " %d left to the next leader, %d commands, %d dropped replicas, %d lost sessions,"
+                        + " %d resumptions, %d late writes, %d conflicts")
                 .formatted(
                         failovers,
                         twoLeaders,
@@ -50,6 +55,10 @@ public long conflicts;
                         lostEntries,
                         lateEntries,
                         commands,
-                        drops, lostSessions, resumptions, lateWrites, conflicts);
+                        drops,
+                        lostSessions,
+                        resumptions,
+                        lateWrites,
+                        conflicts);
     }
 }

@@ -12,7 +12,8 @@ import java.util.stream.Stream;
  * @param restore in the end a backup replaces the group, and the faults begin again
  * @param callTimeoutMs a mount repeats a call after this time
  * @param faultPauseMs the longest time between two faults
- * @param suspends mounts take locks, and resume after a suspension. False: they are evicted, as those of release 0.1.0
+ * @param suspends mounts take locks, and resume after a suspension. False: they are evicted, as
+ *     those of release 0.1.0
  */
 public record FailoverOptions(
         int servers,
@@ -21,9 +22,9 @@ public record FailoverOptions(
         boolean mixedTerms,
         boolean restore,
         int callTimeoutMs,
-        int faultPauseMs, boolean suspends) {private static final int SUSPENSION_PAUSE_MS = 9_000;
-
-
+        int faultPauseMs,
+        boolean suspends) {
+    private static final int SUSPENSION_PAUSE_MS = 9_000;
 
     /** The options that a seed chooses. */
     public static FailoverOptions of(long seed) {
@@ -41,23 +42,39 @@ public record FailoverOptions(
                 random.nextBoolean() && favourite.hitsMount,
                 random.nextInt(4) == 0,
                 random.nextBoolean() ? 300 : 20_000,
-                2_000 + random.nextInt(8_000), false);
+                2_000 + random.nextInt(8_000),
+                false);
     }
 
     /** Three mounts that are often silent for longer than their leases last. */
-public static FailoverOptions withSuspensions(long seed) {
-var plain = of(seed, List.of(FailoverFault.STOP_MOUNT, FailoverFault.CUT_MOUNT, FailoverFault.STOP_MOUNT, FailoverFault.LATE_MESSAGES).get(Math.floorMod(seed, 4)));
-return new FailoverOptions(3, 3, plain.favourite, true, false, plain.callTimeoutMs, SUSPENSION_PAUSE_MS, true);
-}
+    public static FailoverOptions withSuspensions(long seed) {
+        var plain =
+                of(
+                        seed,
+                        List.of(
+                                        FailoverFault.STOP_MOUNT,
+                                        FailoverFault.CUT_MOUNT,
+                                        FailoverFault.STOP_MOUNT,
+                                        FailoverFault.LATE_MESSAGES)
+                                .get(Math.floorMod(seed, 4)));
+        return new FailoverOptions(
+                3, 3, plain.favourite, true, false, plain.callTimeoutMs, SUSPENSION_PAUSE_MS, true);
+    }
 
-/** False: only servers fail, and no mount may lose its session. */
+    /** False: only servers fail, and no mount may lose its session. */
     boolean mountFaults() {
         return favourite.hitsMount;
     }
 
-    List<FailoverFault> faults() {if (suspends) {
-// Without a leader nobody is suspended.
-return List.of(FailoverFault.STOP_MOUNT, FailoverFault.ELECTION, FailoverFault.CUT_SERVER_FROM_PEERS, FailoverFault.SPLIT); }
+    List<FailoverFault> faults() {
+        if (suspends) {
+            // Without a leader nobody is suspended.
+            return List.of(
+                    FailoverFault.STOP_MOUNT,
+                    FailoverFault.ELECTION,
+                    FailoverFault.CUT_SERVER_FROM_PEERS,
+                    FailoverFault.SPLIT);
+        }
         return Stream.of(FailoverFault.values())
                 .filter(f -> mountFaults() || !f.hitsMount)
                 .toList();

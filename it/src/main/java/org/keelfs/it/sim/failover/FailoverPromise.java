@@ -22,13 +22,16 @@ public enum FailoverPromise {
     TABLES_ARE_EQUAL,
     /** The usage sums equal a recount. */
     SUMS_ARE_RIGHT,
-    /** A change that a mount sends after its suspension lands neither over another mount's change, nor behind a read under a lock that it has lost. */
-NO_LATE_CHANGE_OVER_ANOTHER,
-/** A mount that resumes drops a change only for another mount's change, or for a lost lock. */
-ONLY_CONFLICTS_ARE_LOST,
-/** No queued command runs after an earlier one was dropped. */
-COMMANDS_KEEP_THEIR_ORDER,
-/** When the faults are over, all programs go on, and the garbage is dropped. */
+    /**
+     * A change that a mount sends after its suspension lands neither over another mount's change,
+     * nor behind a read under a lock that it has lost.
+     */
+    NO_LATE_CHANGE_OVER_ANOTHER,
+    /** A mount that resumes drops a change only for another mount's change, or for a lost lock. */
+    ONLY_CONFLICTS_ARE_LOST,
+    /** No queued command runs after an earlier one was dropped. */
+    COMMANDS_KEEP_THEIR_ORDER,
+    /** When the faults are over, all programs go on, and the garbage is dropped. */
     PROGRESS,
     /** No class of the product throws, and no server takes a failover for a restore. */
     NO_FAILURE

@@ -1,7 +1,7 @@
 package org.keelfs.it.sim.failover;
 
-import java.util.OptionalLong;
 import java.util.List;
+import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseTable;
 import org.keelfs.metadata.lease.LeaseDriver;
@@ -78,9 +78,13 @@ public class FailoverRules {
         return false;
     }
 
-/** The time of a lost lock, as a mount that resumes takes it. */
-public OptionalLong lockLostNs(OptionalLong lostNs) { return lostNs; }
+    /** The time of a lost lock, as a mount that resumes takes it. */
+    public OptionalLong lockLostNs(OptionalLong lostNs) {
+        return lostNs;
+    }
 
-/** Whether a lock that a program has released can count as lost. */
-public boolean remembersReleasedLocks() { return true; }
+    /** Whether a lock that a program has released can count as lost. */
+    public boolean remembersReleasedLocks() {
+        return true;
+    }
 }

@@ -1,6 +1,5 @@
 package org.keelfs.it.sim.failover;
 
-import org.keelfs.metadata.command.RaiseFormatCommand;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import ch.qos.logback.classic.Level;
@@ -19,6 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.SimScheduler;
 import org.keelfs.lease.LeaseMode;
 import org.keelfs.metadata.command.CreateVolumeCommand;
+import org.keelfs.metadata.command.RaiseFormatCommand;
 import org.keelfs.metadata.command.RestoreCommand;
 import org.keelfs.namespace.Tables;
 import org.slf4j.LoggerFactory;
@@ -54,7 +54,8 @@ public final class FailoverRun {
     final SimScheduler scheduler;
     final FailoverOptions options;
     final FailoverRules rules;
-    final FailoverChecker checker = new FailoverChecker();final LateChangeChecker late = new LateChangeChecker(checker);
+    final FailoverChecker checker = new FailoverChecker();
+    final LateChangeChecker late = new LateChangeChecker(checker);
     final FailoverCounts counts = new FailoverCounts();
     final List<SimHost> mountHosts = new ArrayList<>();
     private final Map<SimHost, SimMount> mounts = new LinkedHashMap<>();
@@ -73,7 +74,10 @@ public final class FailoverRun {
         this.trace = tracing ? new ArrayList<>() : null;
         var rows = new SimRows();
         rows.apply(new CreateVolumeCommand(VOLUME, 1 << 20, NODES, new byte[0], 0, 0, 1));
-        if (options.suspends()) { rows.apply(new RaiseFormatCommand()); } this.raft = group("first", rows);
+        if (options.suspends()) {
+            rows.apply(new RaiseFormatCommand());
+        }
+        this.raft = group("first", rows);
     }
 
     /** Plays a seed. The product's log is silent meanwhile. */
@@ -99,7 +103,9 @@ public final class FailoverRun {
         checker.onRecord(rows.digest());
         for (int i = 1; i <= options.servers(); i++) {
             int termMs =
-                    options.mixedTerms() && scheduler.chance(options.suspends() ? 90 : 50) ? SHORT_TERM_MS : LEASE_TERM_MS;
+                    options.mixedTerms() && scheduler.chance(options.suspends() ? 90 : 50)
+                            ? SHORT_TERM_MS
+                            : LEASE_TERM_MS;
             group.servers.add(
                     new SimServer(this, group, new SimHost("server" + i, scheduler), rows, termMs));
         }

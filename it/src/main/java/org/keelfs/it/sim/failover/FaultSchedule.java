@@ -51,7 +51,11 @@ final class FaultSchedule {
         SimRaft raft = run.raft();
         SimServer leader = raft.leader();
         SimServer server = leader != null && scheduler.chance(85) ? leader : run.pick(raft.servers);
-        boolean suspends = run.options.suspends(); long ns = suspends ? scheduler.between(SHORT_NS, 4 * SHORT_NS) : scheduler.between(100 * MS, scheduler.chance(50) ? SHORT_NS : LONGEST_NS);
+        boolean suspends = run.options.suspends();
+        long ns =
+                suspends
+                        ? scheduler.between(SHORT_NS, 4 * SHORT_NS)
+                        : scheduler.between(100 * MS, scheduler.chance(50) ? SHORT_NS : LONGEST_NS);
         lastEndNs = Math.max(lastEndNs, scheduler.nowNs() + ns);
         SimTerm term = server.term();
         if (term != null && !suspends && scheduler.chance(20)) {

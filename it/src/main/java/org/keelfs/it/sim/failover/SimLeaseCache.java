@@ -1,11 +1,11 @@
 package org.keelfs.it.sim.failover;
 
-import java.util.function.BiConsumer;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.lease.LeaseHolder;
 import org.keelfs.lease.LeaseMode;
@@ -65,7 +65,9 @@ class SimLeaseCache {
     }
 
     final Cached directory;
-    final FailoverRun run; final SimHost host; final SimMount.Session session;
+    final FailoverRun run;
+    final SimHost host;
+    final SimMount.Session session;
     private final Map<Long, Cached> inodes = new TreeMap<>();
 
     SimLeaseCache(FailoverRun run, SimHost host, SimMount.Session session) {
@@ -75,12 +77,14 @@ class SimLeaseCache {
         this.directory = of(session.opened.getVolume().getRoot());
     }
 
-    void startPrograms() { new SimProgram(run, host, session).start(); }
+    void startPrograms() {
+        new SimProgram(run, host, session).start();
+    }
 
-/** These programs take no locks. */
-void onLockRecall() {}
+    /** These programs take no locks. */
+    void onLockRecall() {}
 
-final Cached of(long inode) {
+    final Cached of(long inode) {
         Cached cached = inodes.computeIfAbsent(inode, Cached::new);
         cached.file = run.checker.fileOf(inode);
         return cached;
@@ -184,9 +188,18 @@ final Cached of(long inode) {
     }
 
     /** Reclaims all leases from this leader. Gives up when a later leader is known. */
-    void reclaim(long incarnation, Runnable then) { ask(incarnation, (request, reply) -> { for (int i = 0; i < request.getLeasesCount(); i++) { onReclaimed(of(request.getLeases(i).getInode()), reply.getGenerations(i)); } then.run(); }); }
+    void reclaim(long incarnation, Runnable then) {
+        ask(
+                incarnation,
+                (request, reply) -> {
+                    for (int i = 0; i < request.getLeasesCount(); i++) {
+                        onReclaimed(of(request.getLeases(i).getInode()), reply.getGenerations(i));
+                    }
+                    then.run();
+                });
+    }
 
-final void ask(long incarnation, BiConsumer<ReclaimLeasesRequest, ReclaimLeasesReply> then) {
+    final void ask(long incarnation, BiConsumer<ReclaimLeasesRequest, ReclaimLeasesReply> then) {
         var request = ReclaimLeasesRequest.newBuilder().setSession(session.id);
         for (Cached cached : inodes.values()) {
             LeaseMode mode = cached.holder.toReclaim();
@@ -198,9 +211,11 @@ final void ask(long incarnation, BiConsumer<ReclaimLeasesRequest, ReclaimLeasesR
         session.call(
                 RpcMethod.RECLAIM_LEASES,
                 () -> session.incarnation() == incarnation ? request.build() : null,
-                ReclaimLeasesReply.class, reply -> then.accept(request.build(), reply)); }
+                ReclaimLeasesReply.class,
+                reply -> then.accept(request.build(), reply));
+    }
 
-/** The leader refuses a lease. That is harmless only if the mount has no more use for it. */
+    /** The leader refuses a lease. That is harmless only if the mount has no more use for it. */
     void onRefused(Cached cached) {
         boolean needed = cached.holder.usable() != LeaseMode.NONE || cached.isDirty();
         run.checker.require(

@@ -1,11 +1,5 @@
 package org.keelfs.it.sim.failover;
 
-import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
-import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
-import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
-import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
-import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import static org.keelfs.it.sim.failover.SimHost.MS;
 
 import com.google.protobuf.ByteString;
@@ -23,13 +17,19 @@ import org.keelfs.rpc.RpcStatus;
 import org.keelfs.security.tls.Role;
 import org.keelfs.wire.proto.MetadataProto.Command;
 import org.keelfs.wire.proto.MetadataProto.CommandResult;
+import org.keelfs.wire.proto.MetadataProto.LockNoticeReply;
+import org.keelfs.wire.proto.MetadataProto.LockNoticeRequest;
+import org.keelfs.wire.proto.MetadataProto.LockRequest;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionReply;
 import org.keelfs.wire.proto.MetadataProto.OpenSessionRequest;
 import org.keelfs.wire.proto.MetadataProto.RecallReply;
 import org.keelfs.wire.proto.MetadataProto.RecallRequest;
+import org.keelfs.wire.proto.MetadataProto.ReclaimLeasesRequest;
 import org.keelfs.wire.proto.MetadataProto.RenewReply;
 import org.keelfs.wire.proto.MetadataProto.RenewRequest;
+import org.keelfs.wire.proto.MetadataProto.ResumeRequest;
 import org.keelfs.wire.proto.MetadataProto.SubmitReply;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * A model of a mount's process and its session. The mount opens and renews the session, repeats
@@ -94,9 +94,14 @@ final class SimMount {
         }
     }
 
-    private void onRecalls(RpcRequest rpc) {if (rpc.method() == RpcMethod.LOCK_NOTICE) {
-if (session != null && rpc.decode(LockNoticeRequest.parser()).getHandOver()) { session.cache.onLockRecall(); }
-rpc.reply(LockNoticeReply.getDefaultInstance()); return; }
+    private void onRecalls(RpcRequest rpc) {
+        if (rpc.method() == RpcMethod.LOCK_NOTICE) {
+            if (session != null && rpc.decode(LockNoticeRequest.parser()).getHandOver()) {
+                session.cache.onLockRecall();
+            }
+            rpc.reply(LockNoticeReply.getDefaultInstance());
+            return;
+        }
         RecallRequest request = rpc.decode(RecallRequest.parser());
         if (session != null && session.id == request.getSession()) {
             request.getRecallsList().forEach(session.cache::onRecall);
@@ -112,16 +117,18 @@ rpc.reply(LockNoticeReply.getDefaultInstance()); return; }
         private final LeaseTerm term = new LeaseTerm(host, MARGIN_MS);
         final OpenSession state;
 
-/** Whether commands from before a suspension are unanswered. */
-boolean replaying;
-
+        /** Whether commands from before a suspension are unanswered. */
+        boolean replaying;
 
         private long renewNs;
 
         private Session(OpenSessionReply opened, long askedNs) {
             this.id = opened.getSession();
             this.opened = opened;
-            this.cache = run.options.suspends() ? new SimResumingCache(run, host, this) : new SimLeaseCache(run, host, this);
+            this.cache =
+                    run.options.suspends()
+                            ? new SimResumingCache(run, host, this)
+                            : new SimLeaseCache(run, host, this);
             this.state = new OpenSession(opened);
             term.extend(askedNs, opened.getLeaseTermMs());
             run.trace("%s has session %d", host.name, id);
@@ -185,13 +192,14 @@ boolean replaying;
             return state.incarnation();
         }
 
-private boolean isHeldBack(MessageLite request) {
-return switch (request) {
-case ResumeRequest _, ReclaimLeasesRequest _ -> false;
-case LockRequest lock when lock.hasReclaim() -> false;
-case SubmitRequest _ -> state.isSuspended();
-default -> state.isSuspended() || replaying;
-}; }
+        private boolean isHeldBack(MessageLite request) {
+            return switch (request) {
+                case ResumeRequest _, ReclaimLeasesRequest _ -> false;
+                case LockRequest lock when lock.hasReclaim() -> false;
+                case SubmitRequest _ -> state.isSuspended();
+                default -> state.isSuspended() || replaying;
+            };
+        }
 
         /** Repeats a call until it is answered, or until {@code body} gives null. */
         <M> void call(
@@ -204,7 +212,11 @@ default -> state.isSuspended() || replaying;
                 return;
             }
             long asked = state.incarnation();
-            Runnable again = () -> later(() -> call(method, body, type, onReply));if (isHeldBack(request)) { again.run(); return; }
+            Runnable again = () -> later(() -> call(method, body, type, onReply));
+            if (isHeldBack(request)) {
+                again.run();
+                return;
+            }
             link.call(
                     method,
                     request,

@@ -166,11 +166,13 @@ final class SimTerm implements RpcHandler {
                         removals::tick,
                         healer::tick));
         var terms = new SessionService.Terms(server.leaseTermMs, renewMs(), incarnation);
-        var opens =
-                new SessionService(context, sessions, terms, ends, leases, layouts, DISK);
+        var opens = new SessionService(context, sessions, terms, ends, leases, layouts, DISK);
         var reads = new ReadService(log, leases, neighbours, gate);
         var routes = new RpcRoutes();
-        var resumes = new ResumeService(context, gate, opens, leases, locks); new MountService(log, gate, opens, reads, submits, layouts, locks, resumes, (_, _) -> {}).addTo(routes);new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
+        var resumes = new ResumeService(context, gate, opens, leases, locks);
+        new MountService(log, gate, opens, reads, submits, layouts, locks, resumes, (_, _) -> {})
+                .addTo(routes);
+        new NodeService(context, nodes, garbage, epochs, issuer, healer, marks).addTo(routes);
         var arrival = new NodeArrival(nodes, clock);
         ticks.addAll(List.of(missedWrites::record, arrival::tick));
         var service = new MetadataService(executor, routes, leases, marks, arrival);

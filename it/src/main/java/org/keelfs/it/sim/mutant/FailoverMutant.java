@@ -1,23 +1,23 @@
 package org.keelfs.it.sim.mutant;
 
-import org.jspecify.annotations.Nullable;
-import org.keelfs.metadata.command.StampCommand;
-import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
-import org.keelfs.metadata.command.ChunkCommand;
-import static org.keelfs.it.sim.failover.FailoverPromise.NO_LATE_CHANGE_OVER_ANOTHER;
 import static org.keelfs.it.sim.failover.FailoverPromise.CACHES_ARE_COHERENT;
 import static org.keelfs.it.sim.failover.FailoverPromise.LEASES_SURVIVE;
 import static org.keelfs.it.sim.failover.FailoverPromise.LIVE_CHUNKS_STAY;
 import static org.keelfs.it.sim.failover.FailoverPromise.NOTHING_ANSWERED_IS_LOST;
+import static org.keelfs.it.sim.failover.FailoverPromise.NO_LATE_CHANGE_OVER_ANOTHER;
 import static org.keelfs.it.sim.failover.FailoverPromise.NUMBERS_ARE_UNIQUE;
 import static org.keelfs.it.sim.failover.FailoverPromise.TABLES_ARE_EQUAL;
 
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import org.keelfs.it.sim.failover.FailoverFault;
 import org.keelfs.it.sim.failover.FailoverOptions;
 import org.keelfs.it.sim.failover.FailoverPromise;
 import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
+import org.keelfs.metadata.command.ChunkCommand;
+import org.keelfs.metadata.command.StampCommand;
+import org.keelfs.wire.proto.MetadataProto.SubmitRequest;
 
 /**
  * Variants of a failover that are broken on purpose. Each one runs under the same faults and checks
@@ -74,27 +74,50 @@ public enum FailoverMutant {
             LIVE_CHUNKS_STAY,
             FailoverFault.KILL_SERVER,
             () -> LogMutants.with(LogMutants::hidingRestore)),
-NO_STAMP_FOR_A_LAYOUT(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> SuspensionMutants.withoutStampsOf(ChunkCommand.class)),
-NO_STAMP_FOR_A_LOCK(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> SuspensionMutants.withoutStampsOf(StampCommand.class)),
-STAMPS_ONLY_IN_MEMORY(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> LogMutants.with(SuspensionMutants::forgettingStamps)),
-JUDGES_BEFORE_THE_RECALL(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.JudgesBeforeRecall::new),
-IGNORES_LOST_LOCKS(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresLostLocks::new),
-IGNORES_RELEASED_LOCKS(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresReleasedLocks::new),
-A_RENEWAL_REVIVES_LEASES(CACHES_ARE_COHERENT, null, SuspensionMutants::reviving),
-BREAKS_BEFORE_THE_RECORD(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> LogMutants.with(SuspensionMutants.BreaksBeforeRecord::new)),
-TAKES_AN_OLD_BATCH(NO_LATE_CHANGE_OVER_ANOTHER, null, () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearCancelled)),
-THE_QUEUE_SKIPS_A_FAILURE(FailoverPromise.COMMANDS_KEEP_THEIR_ORDER, null, () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearReplay)),
-READS_STAMP(FailoverPromise.ONLY_CONFLICTS_ARE_LOST, null, SuspensionMutants::stampingReads);
+    NO_STAMP_FOR_A_LAYOUT(
+            NO_LATE_CHANGE_OVER_ANOTHER,
+            null,
+            () -> SuspensionMutants.withoutStampsOf(ChunkCommand.class)),
+    NO_STAMP_FOR_A_LOCK(
+            NO_LATE_CHANGE_OVER_ANOTHER,
+            null,
+            () -> SuspensionMutants.withoutStampsOf(StampCommand.class)),
+    STAMPS_ONLY_IN_MEMORY(
+            NO_LATE_CHANGE_OVER_ANOTHER,
+            null,
+            () -> LogMutants.with(SuspensionMutants::forgettingStamps)),
+    JUDGES_BEFORE_THE_RECALL(
+            NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.JudgesBeforeRecall::new),
+    IGNORES_LOST_LOCKS(NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresLostLocks::new),
+    IGNORES_RELEASED_LOCKS(
+            NO_LATE_CHANGE_OVER_ANOTHER, null, SuspensionMutants.IgnoresReleasedLocks::new),
+    A_RENEWAL_REVIVES_LEASES(CACHES_ARE_COHERENT, null, SuspensionMutants::reviving),
+    BREAKS_BEFORE_THE_RECORD(
+            NO_LATE_CHANGE_OVER_ANOTHER,
+            null,
+            () -> LogMutants.with(SuspensionMutants.BreaksBeforeRecord::new)),
+    TAKES_AN_OLD_BATCH(
+            NO_LATE_CHANGE_OVER_ANOTHER,
+            null,
+            () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearCancelled)),
+    THE_QUEUE_SKIPS_A_FAILURE(
+            FailoverPromise.COMMANDS_KEEP_THEIR_ORDER,
+            null,
+            () -> SuspensionMutants.withBatches(SubmitRequest.Builder::clearReplay)),
+    READS_STAMP(FailoverPromise.ONLY_CONFLICTS_ARE_LOST, null, SuspensionMutants::stampingReads);
 
     private final FailoverPromise broken;
-    
-/** Null: the runs have suspensions. */
-private final @Nullable FailoverFault favourite;
+
+    /** Null: the runs have suspensions. */
+    private final @Nullable FailoverFault favourite;
 
     @SuppressWarnings("ImmutableEnumChecker") // The suppliers have no state.
     private final Supplier<FailoverRules> rules;
 
-    FailoverMutant(FailoverPromise broken, @Nullable FailoverFault favourite, Supplier<FailoverRules> rules) {
+    FailoverMutant(
+            FailoverPromise broken,
+            @Nullable FailoverFault favourite,
+            Supplier<FailoverRules> rules) {
         this.broken = broken;
         this.favourite = favourite;
         this.rules = rules;
@@ -102,7 +125,9 @@ private final @Nullable FailoverFault favourite;
 
     /** The options of a seed, with the fault that shows this variant most often. */
     public FailoverOptions options(long seed) {
-        return favourite == null ? FailoverOptions.withSuspensions(seed) : FailoverOptions.of(seed, favourite);
+        return favourite == null
+                ? FailoverOptions.withSuspensions(seed)
+                : FailoverOptions.of(seed, favourite);
     }
 
     /** The rules for one run. */

@@ -13,19 +13,22 @@ import org.keelfs.it.sim.failover.FailoverRules;
 import org.keelfs.it.sim.failover.FailoverRun;
 
 /**
- * Replays seeds: {@code scripts/simulate [--failover | --suspensions | --packs | --snapshots] [--mutant NAME]
- * SEED...}, or a range {@code FROM..TO}.
+ * Replays seeds: {@code scripts/simulate [--failover | --suspensions | --packs | --snapshots]
+ * [--mutant NAME] SEED...}, or a range {@code FROM..TO}.
  */
 public final class Simulate {
-    private final boolean failover; private final boolean suspensions;
+    private final boolean failover;
+    private final boolean suspensions;
     private final @Nullable String variant;
     private final PrintStream out;
     private DeviceCounts onDevices = new DeviceCounts();
     private SimPackCounts onPacks = new SimPackCounts();
     private SimSnapshotCounts onSnapshots = new SimSnapshotCounts();
 
-    private Simulate(boolean failover, boolean suspensions, @Nullable String variant, PrintStream out) {
-        this.failover = failover || suspensions; this.suspensions = suspensions;
+    private Simulate(
+            boolean failover, boolean suspensions, @Nullable String variant, PrintStream out) {
+        this.failover = failover || suspensions;
+        this.suspensions = suspensions;
         this.variant = variant;
         this.out = out;
     }
@@ -34,7 +37,8 @@ public final class Simulate {
     public static void main(String[] arguments) {
         var seeds = new ArrayList<>(List.of(arguments));
         boolean failover = seeds.remove("--failover");
-        boolean suspensions = seeds.remove("--suspensions"); boolean packs = seeds.remove("--packs");
+        boolean suspensions = seeds.remove("--suspensions");
+        boolean packs = seeds.remove("--packs");
         String variant = packs ? Mutant.NONE_WITH_PACKS.name() : null;
         if (seeds.remove("--snapshots")) {
             variant =
@@ -100,7 +104,8 @@ public final class Simulate {
 
     private boolean playFailover(long seed, boolean alone, FailoverCounts counts) {
         FailoverMutant mutant = variant == null ? null : FailoverMutant.valueOf(variant);
-        var plain = suspensions ? FailoverOptions.withSuspensions(seed) : FailoverOptions.of(seed); var options = mutant == null ? plain : mutant.options(seed);
+        var plain = suspensions ? FailoverOptions.withSuspensions(seed) : FailoverOptions.of(seed);
+        var options = mutant == null ? plain : mutant.options(seed);
         var rules = mutant == null ? new FailoverRules() : mutant.rules();
         var result = FailoverRun.run(seed, options, rules, alone);
         counts.add(result.counts());
