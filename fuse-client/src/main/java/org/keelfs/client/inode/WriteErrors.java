@@ -13,10 +13,10 @@ public final class WriteErrors {
     /** Number of errors that some fsync(2) has reported. */
     private int told;
 
-    /** Number of errors at the last syncfs(2). */
-    private int toldToSync;
+    /** Number of errors at the last sync of any user, and at that of the mount's owner. */
+private final int[] toldToSync = new int[2];
 
-    private @Nullable Errno last;
+private @Nullable Errno last;
 
     public synchronized void add(Errno errno) {
         count++;
@@ -35,9 +35,7 @@ public final class WriteErrors {
     }
 
     /** Whether syncfs(2) has a new error to report. The error stays for fsync(2). */
-    public synchronized boolean tellSync() {
-        boolean isNew = count != told && count != toldToSync;
-        toldToSync = count;
+    public synchronized boolean tellSync(boolean owner) { int caller = owner ? 1 : 0; boolean isNew = count != told && count != toldToSync[caller]; toldToSync[caller] = count;
         return isNew;
     }
 

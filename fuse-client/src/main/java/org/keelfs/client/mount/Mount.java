@@ -137,13 +137,12 @@ public final class Mount {
                     return stack.inspector().answer(question, uid, thread);
                 }
                 stack.vfs().finalFlush().flushMappedPages();
-                syncFileSystem();
-                return new byte[0];
+                stack.vfs().finalFlush().syncAndReport(uid == 0 || uid == Host.ownId("unix:uid")); return new byte[0];
             }
 
             @Override
             public void syncFileSystem() {
-                stack.vfs().finalFlush().syncAndReport();
+                stack.vfs().finalFlush().syncAndReport(false);
             }
         };
     }
@@ -190,7 +189,7 @@ public final class Mount {
                     && !Thread.ofPlatform()
                             .daemon()
                             .start(() -> unmount(mount, stack))
-                            .join(UNMOUNT_MAX)) {
+                            .join(UNMOUNT_MAX)) {stack.vfs().finalFlush().giveUpMappedPages();
                 mount.abort();
             }
             if (!ended.await(STOP_S, TimeUnit.SECONDS)) {

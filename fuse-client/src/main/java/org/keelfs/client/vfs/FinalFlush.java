@@ -56,6 +56,9 @@ public final class FinalFlush {
         }
     }
 
+/** The mount ends before {@link #flushMappedPages} has. */
+public void giveUpMappedPages() { states.all().stream().filter(FileState::mayHaveDirtyPages).forEach(state -> state.pages.stale.incrementAndGet()); }
+
     /** Makes everything durable. Tries all files, and then throws the first failure. */
     public void flushAll() {
         flush(data.dirtyInodes(), states.all().stream().map(state -> state.inode).toList());
@@ -91,10 +94,11 @@ public final class FinalFlush {
     /**
      * syncfs(2), for which the kernel has sent its pages. Reports each loss once that no fsync(2)
      * has reported.
-     */
-    public void syncAndReport() {
+     
+ *
+ * @param owner whether root or the owner of the mount asks. Other users cannot use up their report */ public void syncAndReport(boolean owner) {
         storeChanges();
-        long lost = states.all().stream().filter(state -> state.errors.tellSync()).count();
+        long lost = states.all().stream().filter(state -> state.errors.tellSync(owner)).count();
         FsException.require(
                 lost == 0, Errno.EIO, "changes of " + Plural.of(lost, "file") + " were lost");
     }
@@ -141,8 +145,7 @@ public final class FinalFlush {
         Set<InodeId> unsaved = new LinkedHashSet<>(data.dirtyInodes());
         unsaved.addAll(writer.unsent());
         for (FileState state : states.all()) {
-            if (state.hasUnsentChange()) {
-                unsaved.add(state.inode);
+            if (state.hasUnsentChange() || state.pages.stale.get() > 0) { unsaved.add(state.inode);
             }
         }
         return List.copyOf(unsaved);

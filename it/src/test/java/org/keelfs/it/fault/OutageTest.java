@@ -77,10 +77,12 @@ signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
     void aForcedUnmountEndsAndNamesWhatIsNotSaved() {
         hosts.run(
 """
-echo base >$C/f; sync $C/f
+echo base | tee $C/f >$C/mapped; sync $C/*
+python3 -c 'import mmap, os, sys, time; m = mmap.mmap(os.open(sys.argv[1], 2), 4); m[0] = 1
+open("ready", "w"); time.sleep(300)' $C/mapped & await '[ -e ready ]'
 signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1
-sync $C/f & waiting=$!; sleep 1
-exits 3 $KEELFS umount -f $D/mnt3; says "not saved: .*$N/f"
+sync $C/f & waiting=$!; sleep 4
+exits 3 $KEELFS umount -f $D/mnt3; says "not saved: .*$N/f"; says $N/mapped
 exits 1 wait $waiting; exits 1 grep " $D/mnt3 " /proc/mounts
 signal CONT node1 node2 node3 metadata1; remount3
 """);

@@ -36,7 +36,7 @@ final class PausedHostTest {
         hosts.run(
 """
 mkdir $A/repo source; git -C $A/repo init -q; seq 100 >$A/repo/a
-git -C $A/repo add a; git -C $A/repo commit -qm one; $KEELFS sync $A
+git -C $A/repo add a; git -C $A/repo commit -qm one; sync $(find $A)
 for i in $(seq 20); do head -c 20000 /dev/urandom >source/$i; done; cp -r source photos
 seq 200 >$A/repo/a; git -C $A/repo commit -qam two; mv photos $A/
 signal STOP mount1; du -s $B; cp -r $B copy
