@@ -135,13 +135,13 @@ final class DashboardTest {
     /** For the documentation: without the names of this host. */
     private void screenshot(String name) throws IOException {
         String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
-        // An update of the page brings the names back.
+        String text;
+// An update of the page brings the names back.
         do {
             browser.replace(host + ":" + cluster.directory(), "db1:/srv");
             browser.replace(host + ":", "db1:");
             browser.screenshot(SCREENSHOTS.resolve(name + ".png"));
-        } while (!host.equals("db1") && browser.text("body").contains(host + ":"));
-        assertFalse(browser.text("body").contains(directory.toString()));
+        text = browser.text("body"); } while (!host.equals("db1") && text.contains(host + ":")); assertFalse(text.contains(directory.toString()));
     }
 
     /** Takes the whole page. */
