@@ -25,7 +25,7 @@ import picocli.CommandLine.ParseResult;
             "0:done",
             "1:failed; the line on standard error says why",
             "2:bad command line or configuration",
-            "3:stopped, but data of the files it names could not be saved",
+            "3:some changes could not be saved",
             "4:no such file, directory or volume",
             "5:refused: wrong password or certificate, no permission",
             "6:in use: port, mount point, store, name or node",

@@ -199,7 +199,7 @@ class MetadataServerTest {
         assertEquals(Errno.ENOENT.number(), remove(first, false).getErrno());
         var needed = remove(second, false);
         assertEquals(Errno.EBUSY.number(), needed.getErrno());
-        assertTrue(needed.getMessage().contains(", 1 of its 1 chunk could"), needed.getMessage());
+        assertTrue(needed.getMessage().contains(", 1 chunk could"), needed.getMessage());
         assertEquals(1, remove(second, true).getChunks());
         var _ = heartbeat(third, 0);
         assertEquals(1, status().getNodesCount());

@@ -81,7 +81,7 @@ public final class SessionCommand {
                 boolean existed = reply.getErrno() == Errno.EBUSY.number();
                 if (existed) {
                     System.err.println(
-                            "waiting: the leases of session " + id + " must run out first");
+                            "waiting up to 15 s to see whether session " + id + " is silent");
                 }
                 for (int attempt = 1;
                         attempt < ATTEMPTS_MAX && reply.getErrno() == Errno.EBUSY.number();

@@ -39,7 +39,7 @@ public final class SyncCommand implements Callable<Integer> {
                 default ->
                         new CliException(
                                 ExitCode.UNSAVED,
-                                "not all changes of %s are saved (%s); the log of the mount says which"
+                                "not all changes of %s are saved (%s); keelfs status names conflicts, and silent or full servers"
                                         .formatted(mountPoint, e.errno()));
             };
         }

@@ -161,7 +161,9 @@ public final class Mount {
             stack.close();
             return CLEAN;
         }
-        return report(unsaved, stateDir);
+        int code = report(unsaved, stateDir);
+stack.abandon(); // Otherwise the session would stay suspended for days.
+return code;
     }
 
     private static int report(List<String> unsaved, Path stateDir) {

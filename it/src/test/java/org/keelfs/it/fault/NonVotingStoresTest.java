@@ -68,7 +68,7 @@ final class NonVotingStoresTest {
             String status = cluster.admin("status").output();
             assertTrue(status.contains("--from-one-replica"), status);
             String kept = cluster.admin("node", "remove", "node1").errors();
-            assertTrue(kept.contains("1 of its 3 chunks"), kept);
+            assertTrue(kept.contains(", 1 chunk could not be used"), kept);
 
             String opened = cluster.admin("fsck", "--repair", "--from-one-replica").orThrow();
             assertTrue(

@@ -176,7 +176,7 @@ public record SnapshotService(
                 .setMessage(
                         mounts.isEmpty()
                                 ? ""
-                                : "the snapshot lacks changes that were not stored in time, of "
+                                : "the new snapshot lacks changes that were not stored in time, of "
                                         + mounts)
                 .build();
     }
