@@ -14,9 +14,9 @@ public final class WriteErrors {
     private int told;
 
     /** Number of errors at the last sync of any user, and at that of the mount's owner. */
-private final int[] toldToSync = new int[2];
+    private final int[] toldToSync = new int[2];
 
-private @Nullable Errno last;
+    private @Nullable Errno last;
 
     public synchronized void add(Errno errno) {
         count++;
@@ -35,7 +35,10 @@ private @Nullable Errno last;
     }
 
     /** Whether syncfs(2) has a new error to report. The error stays for fsync(2). */
-    public synchronized boolean tellSync(boolean owner) { int caller = owner ? 1 : 0; boolean isNew = count != told && count != toldToSync[caller]; toldToSync[caller] = count;
+    public synchronized boolean tellSync(boolean owner) {
+        int caller = owner ? 1 : 0;
+        boolean isNew = count != told && count != toldToSync[caller];
+        toldToSync[caller] = count;
         return isNew;
     }
 

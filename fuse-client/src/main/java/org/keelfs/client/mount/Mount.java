@@ -137,7 +137,8 @@ public final class Mount {
                     return stack.inspector().answer(question, uid, thread);
                 }
                 stack.vfs().finalFlush().flushMappedPages();
-                stack.vfs().finalFlush().syncAndReport(uid == 0 || uid == Host.ownId("unix:uid")); return new byte[0];
+                stack.vfs().finalFlush().syncAndReport(uid == 0 || uid == Host.ownId("unix:uid"));
+                return new byte[0];
             }
 
             @Override
@@ -162,8 +163,8 @@ public final class Mount {
             return CLEAN;
         }
         int code = report(unsaved, stateDir);
-stack.abandon(); // Otherwise the session would stay suspended for days.
-return code;
+        stack.abandon(); // Otherwise the session would stay suspended for days.
+        return code;
     }
 
     private static int report(List<String> unsaved, Path stateDir) {
@@ -191,7 +192,8 @@ return code;
                     && !Thread.ofPlatform()
                             .daemon()
                             .start(() -> unmount(mount, stack))
-                            .join(UNMOUNT_MAX)) {stack.vfs().finalFlush().giveUpMappedPages();
+                            .join(UNMOUNT_MAX)) {
+                stack.vfs().finalFlush().giveUpMappedPages();
                 mount.abort();
             }
             if (!ended.await(STOP_S, TimeUnit.SECONDS)) {

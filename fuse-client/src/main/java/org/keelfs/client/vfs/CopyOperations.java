@@ -326,7 +326,7 @@ final class CopyOperations {
         writeBacks.sendLocked(to);
         long endChunk = chunks.target + chunks.count;
         long before = data.allocated(to.inode, chunks.target, endChunk);
-        
+
         var _ = to.owned(); // A suspension may have broken the lease during the waits above.
         var clone =
                 new CloneCommand(

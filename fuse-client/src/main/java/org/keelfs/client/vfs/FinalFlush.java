@@ -56,8 +56,12 @@ public final class FinalFlush {
         }
     }
 
-/** The mount ends before {@link #flushMappedPages} has. */
-public void giveUpMappedPages() { states.all().stream().filter(FileState::mayHaveDirtyPages).forEach(state -> state.pages.stale.incrementAndGet()); }
+    /** The mount ends before {@link #flushMappedPages} has. */
+    public void giveUpMappedPages() {
+        states.all().stream()
+                .filter(FileState::mayHaveDirtyPages)
+                .forEach(state -> state.pages.stale.incrementAndGet());
+    }
 
     /** Makes everything durable. Tries all files, and then throws the first failure. */
     public void flushAll() {
@@ -94,9 +98,11 @@ public void giveUpMappedPages() { states.all().stream().filter(FileState::mayHav
     /**
      * syncfs(2), for which the kernel has sent its pages. Reports each loss once that no fsync(2)
      * has reported.
-     
- *
- * @param owner whether root or the owner of the mount asks. Other users cannot use up their report */ public void syncAndReport(boolean owner) {
+     *
+     * @param owner whether root or the owner of the mount asks. Other users cannot use up their
+     *     report
+     */
+    public void syncAndReport(boolean owner) {
         storeChanges();
         long lost = states.all().stream().filter(state -> state.errors.tellSync(owner)).count();
         FsException.require(
@@ -145,7 +151,8 @@ public void giveUpMappedPages() { states.all().stream().filter(FileState::mayHav
         Set<InodeId> unsaved = new LinkedHashSet<>(data.dirtyInodes());
         unsaved.addAll(writer.unsent());
         for (FileState state : states.all()) {
-            if (state.hasUnsentChange() || state.pages.stale.get() > 0) { unsaved.add(state.inode);
+            if (state.hasUnsentChange() || state.pages.stale.get() > 0) {
+                unsaved.add(state.inode);
             }
         }
         return List.copyOf(unsaved);

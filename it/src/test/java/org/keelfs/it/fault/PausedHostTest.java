@@ -109,14 +109,19 @@ is "$(cat $B/d/{free,mail,conf} | xargs)" 'synced synced'; rm $A/d/mail
 """);
     }
 
-    @Test @Tag(Tags.FAULTS) void aSleepingHostBlocksNoRestore() { hosts.run(
+    @Test
+    @Tag(Tags.FAULTS)
+    void aSleepingHostBlocksNoRestore() {
+        hosts.run(
 """
 echo old >$B/f; admin snapshot create $N; echo new >$B/f; echo late >>$A/f
 signal STOP mount1; admin restore $B --from $N; signal CONT mount1
 is "$(cat $A/f $B/f | xargs)" 'old old'
-"""); }
+""");
+    }
 
-@Test void aLockThatNobodyHasTakenStays() {
+    @Test
+    void aLockThatNobodyHasTakenStays() {
         hosts.run(
 """
 echo base >$A/db; sync $A/db

@@ -136,12 +136,14 @@ final class DashboardTest {
     private void screenshot(String name) throws IOException {
         String host = Files.readString(Path.of("/proc/sys/kernel/hostname")).strip();
         String text;
-// An update of the page brings the names back.
+        // An update of the page brings the names back.
         do {
             browser.replace(host + ":" + cluster.directory(), "db1:/srv");
             browser.replace(host + ":", "db1:");
             browser.screenshot(SCREENSHOTS.resolve(name + ".png"));
-        text = browser.text("body"); } while (!host.equals("db1") && text.contains(host + ":")); assertFalse(text.contains(directory.toString()));
+            text = browser.text("body");
+        } while (!host.equals("db1") && text.contains(host + ":"));
+        assertFalse(text.contains(directory.toString()));
     }
 
     /** Takes the whole page. */
