@@ -44,6 +44,7 @@ final class AttributeOperations {
     private static final int COUNTED_CHUNKS_MAX = 64;
 
     private final Leases leases;
+    private final VfsParts parts;
     private final LossGuard guard;
     private final NamespaceWriter writer;
     private final MetadataCache cache;
@@ -65,6 +66,7 @@ final class AttributeOperations {
             int chunkBytes) {
         this.locks = locks;
         this.leases = parts.leases();
+        this.parts = parts;
         this.guard = parts.guard();
         this.writer = parts.writer();
         this.cache = parts.cache();
@@ -138,6 +140,7 @@ final class AttributeOperations {
                 FileState state = states.locked(call, inode)) {
             locks.check(change.handle());
             guard.beforeChange(call, inode);
+            parts.noteIfSaved(state, false);
             OwnedFile file = state.owned();
             Attributes resized;
             if (known.flags() == 0 && change.isLikeWrite() && grow(state, size, change)) {

@@ -38,6 +38,7 @@ final class FileOperations {
 
     private final NamespaceWriter writer;
     private final Leases leases;
+    private final VfsParts parts;
     private final LossGuard guard;
     private final MetadataCache cache;
     private final FileData data;
@@ -62,6 +63,7 @@ final class FileOperations {
             FreeSpace freeSpace) {
         this.writer = parts.writer();
         this.leases = parts.leases();
+        this.parts = parts;
         this.guard = parts.guard();
         this.cache = parts.cache();
         this.data = parts.data();
@@ -379,12 +381,7 @@ final class FileOperations {
         if (at > FileSize.MAX_BYTES - source.remaining()) {
             throw new FsException(Errno.EFBIG);
         }
-        if (!file.hasUnsentSizeOrMode()
-                && !state.mayHaveDirtyPages()
-                && !data.isDirty(state.inode)
-                && !writer.isPending(state.inode)) {
-            file.unsavedSinceNs = System.nanoTime();
-        }
+        parts.noteIfSaved(state, false);
         long end = at + source.remaining();
         if (end > size && file.trimBound() > size) {
             call.beforeWait();
@@ -446,6 +443,7 @@ final class FileOperations {
             } else {
                 state.awaitSent();
             }
+            parts.noteIfSaved(state, true);
         }
         // The file's names may depend on commands that are newer than the file.
         writer.sync();

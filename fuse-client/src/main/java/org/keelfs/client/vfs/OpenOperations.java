@@ -28,6 +28,7 @@ import org.keelfs.model.InodeId;
 /** open(2) of files. */
 final class OpenOperations {
     private final Leases leases;
+    private final VfsParts parts;
     private final MetadataCache cache;
     private final FileStates states;
     private final Handles handles;
@@ -49,6 +50,7 @@ final class OpenOperations {
             KernelCache kernel) {
         this.kernel = kernel;
         this.leases = parts.leases();
+        this.parts = parts;
         this.cache = parts.cache();
         this.states = parts.states();
         this.handles = handles;
@@ -111,6 +113,9 @@ final class OpenOperations {
     }
 
     private Opened openLocked(Call call, FileState state, Attributes attributes, int flags) {
+        if ((flags & OpenFlags.ACCESS_MASK) != OpenFlags.READ_ONLY) {
+            parts.noteIfSaved(state, false);
+        }
         if ((flags & OpenFlags.TRUNCATE) != 0 && attributes.isRegular()) {
             attributeOperations.truncateLocked(call, state);
         }

@@ -121,6 +121,18 @@ is "$(cat $A/f $B/f | xargs)" 'old old'
     }
 
     @Test
+    @Tag(Tags.FAULTS)
+    void aLockFromBeforeAChangeDoesNotCostIt() {
+        hosts.run(
+"""
+echo old >$A/f; cat $A/f; sync $A/f; for m in $A $B $A; do flock $m/lock true; done; sleep 1
+program $A 'open(F, ">$d/f"); syswrite(F, "new")' 'F->sync or die $!'
+sleep 0.3; signal STOP mount1; du -s $B; touch go; signal CONT mount1; wait $program
+is $(<$B/f) new
+""");
+    }
+
+    @Test
     void aLockThatNobodyHasTakenStays() {
         hosts.run(
 """
