@@ -50,7 +50,7 @@ final class FaultyHistoryTest {
                         .termMs(TERM_MS)
                         .setting("lease-margin", MARGIN_MS + "ms")
                         .setting("renew", "500ms")
-                        .setting("recall-stall", "6s")
+                        .setting("recall-stall", "20s")
                         .setting("heartbeat", "500ms")
                         .setting("operation-timeout", "30s")
                         .start(directory.resolve("run"));

@@ -205,7 +205,7 @@ final class LimitedWorkloadTest {
       seq $n | cmp - root/restart/$mount.shared; cat root/restart/$mount/* | sort -n | cmp - <(seq $n)
     done
     grep -hE 'PeerSlot cannot connect to|RpcTransport connection with metadata1.* broke' *.log >expected-warnings
-    grep -h 'of /restart.* waits .* for the metadata server' *.log >>expected-warnings || true
+    grep -h 'MountInspector .* of /restart.* waits ' *.log >>expected-warnings || true
     """);
     }
 
