@@ -554,6 +554,9 @@ public final class ClientStack implements AutoCloseable {
         for (int i = 0; i < STORES_S && !endsWithinASecond(done); i++) {
             LOG.info("Mapped pages are still to be written");
         }
+        if (!done.isDone()) {
+            vfs.finalFlush().giveUpMappedPages();
+        }
     }
 
     /**
