@@ -97,7 +97,9 @@ final class RoundTripsTest {
         // Sometimes a replica has answered too late to be handed over: then the reader seals.
         check("read", "cat $f", 5, 6);
         check("unlink", "rm $f", 3, 3);
-        check("overwrite", "echo more > $f", 4, 6);
+        check("truncate", ": > $f", 4, 6);
+        // The close begins the write-back: a layout, a write to three nodes, and the size.
+        check("overwrite", "echo more > $f", 7, 9);
         String append = "echo more | dd of=$f oflag=append conv=notrunc,fsync status=none";
         check("append", append, 10, 10);
     }
