@@ -95,10 +95,10 @@ public interface FileData {
     List<InodeId> dirtyInodes();
 
     /**
-     * The file now ends at {@code newSize}. Drops buffered and cached bytes behind it. The rest of
-     * the last sector becomes zero, in the buffer if the sector has data. Forgets the layouts of
-     * chunks behind the end, which the server has dropped. Waits for writes in flight there. After
-     * a failure some of these bytes may stay: the caller then trims before the file grows.
+     * The file now ends at {@code newSize}. Drops buffered and cached sectors beyond it. Forgets
+     * the layouts of chunks behind the end, which the server has dropped. Waits for writes in
+     * flight there. Writes nothing, so it needs no space. The caller calls {@link #trim} before the
+     * file grows.
      */
     void truncate(InodeId inode, long oldSize, long newSize);
 

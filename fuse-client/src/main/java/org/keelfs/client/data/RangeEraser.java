@@ -53,10 +53,6 @@ final class RangeEraser {
         long keptEnd = RunSplitter.sectorEnd(newSize);
         try {
             drop(file, keptEnd, Long.MAX_VALUE, deadlineNs);
-            if (newSize % SECTOR != 0) {
-                long sectorEnd = keptEnd * SECTOR;
-                zeroPart(file, newSize, Math.min(sectorEnd, oldSize), deadlineNs);
-            }
         } finally {
             // Also after a failure: the nodes would still take writes to these chunks.
             long firstDropped = Math.ceilDiv(keptEnd, splitter.chunkSectors());

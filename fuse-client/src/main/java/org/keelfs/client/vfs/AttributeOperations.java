@@ -55,6 +55,7 @@ final class AttributeOperations {
     private final InodeReader reader;
     private final WriteBacks writeBacks;
     private final LockOperations locks;
+    private final FreeSpace freeSpace;
     private final int chunkBytes;
     final TruncateBarrier truncateBarrier;
 
@@ -63,7 +64,9 @@ final class AttributeOperations {
             Clock clock,
             WriteBacks writeBacks,
             LockOperations locks,
+            FreeSpace freeSpace,
             int chunkBytes) {
+        this.freeSpace = freeSpace;
         this.locks = locks;
         this.leases = parts.leases();
         this.parts = parts;
@@ -312,7 +315,7 @@ final class AttributeOperations {
         if (change.atimeNs() != null) {
             state.dropAccess();
         }
-        settle(state, change, attributes, flushesBefore);
+        settle(call, state, change, attributes, flushesBefore);
         return reader.overlay(attributes);
     }
 
@@ -345,7 +348,7 @@ final class AttributeOperations {
         if (change.atimeNs() != null) {
             state.dropAccess();
         }
-        settle(state, change, attributes, flushesBefore);
+        settle(call, state, change, attributes, flushesBefore);
         return reader.overlay(attributes);
     }
 
@@ -367,7 +370,11 @@ final class AttributeOperations {
      * @param flushesBefore {@link org.keelfs.client.data.FileData#writeBacks} before the change
      */
     private void settle(
-            FileState state, AttributeChange change, Attributes attributes, int flushesBefore) {
+            Call call,
+            FileState state,
+            AttributeChange change,
+            Attributes attributes,
+            int flushesBefore) {
         OwnedFile file = state.ownedOrNull();
         Long size = change.size();
         if (file == null) {
@@ -382,7 +389,7 @@ final class AttributeOperations {
                 if (!truncateBytes(state.inode, old, size, flushesBefore)) {
                     file.mayHold(old);
                 }
-                freeBehind(state.inode, file, attributes.allocatedSectors(), sparse);
+                freeBehind(call, state.inode, file, attributes.allocatedSectors(), sparse);
             } else if (size == 0) {
                 // An empty file may have had a spare chunk. The server has dropped that chunk.
                 data.replaced(state.inode, 0, 1);
@@ -410,12 +417,21 @@ final class AttributeOperations {
      * Frees the last chunk behind the new end, because the server drops whole chunks only. When the
      * nodes do not answer, the next extension does this.
      */
-    private void freeBehind(InodeId inode, OwnedFile file, long knownSectors, boolean sparse) {
+    private void freeBehind(
+            Call call, InodeId inode, OwnedFile file, long knownSectors, boolean sparse) {
         long size = file.size();
         try {
             if (file.trimBound() > size) {
-                data.trim(inode, size, file.trimBound());
+                // Zeros in the last sector take space, so on full nodes they wait too.
+                long from =
+                        size % SECTOR != 0 && freeSpace.isShort(call)
+                                ? Math.ceilDiv(size, SECTOR) * SECTOR
+                                : size;
+                data.trim(inode, from, file.trimBound());
                 file.trimmed();
+                if (from > size) {
+                    file.mayHold(from);
+                }
             }
         } catch (FsException e) {
             LOG.info("{}: the space behind its end is not freed yet: {}", inode, e.getMessage());

@@ -144,7 +144,9 @@ public final class Vfs implements FileSystem {
         this.accessTimes =
                 new AccessTimes(states, clock, options.accessRule(), handles, reader, sizes);
         this.locks = new LockOperations(fileLocks, writer);
-        this.attributes = new AttributeOperations(parts, clock, sizes, locks, chunkBytes);
+        var freeSpace = new FreeSpace(data, meta::statfsAsync);
+        this.attributes =
+                new AttributeOperations(parts, clock, sizes, locks, freeSpace, chunkBytes);
         this.directories =
                 new DirectoryOperations(
                         leases, cache, states, meta, handles, kernelNames, moved, reader);
@@ -152,7 +154,6 @@ public final class Vfs implements FileSystem {
         this.ahead =
                 new DirectoryPrefetcher(
                         leases, cache, data, states, reader, directories, session::execute);
-        var freeSpace = new FreeSpace(data, meta::statfsAsync);
         this.opens =
                 new OpenOperations(
                         parts, handles, attributes, accessTimes, ahead, latestLookups, kernel);

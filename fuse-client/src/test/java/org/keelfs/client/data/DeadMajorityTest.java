@@ -86,6 +86,7 @@ class DeadMajorityTest {
             @Override
             void run(BufferedFileData data) {
                 data.truncate(FILE, SIZE, 2_000_001);
+                data.trim(FILE, 2_000_001, SIZE);
             }
         },
         PUNCH {

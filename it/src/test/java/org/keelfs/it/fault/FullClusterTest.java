@@ -179,16 +179,30 @@ final class FullClusterTest {
     @Tag(Tags.FAULTS)
     void aFormerCloneCanBeTruncatedAndRemoved() {
         shell(
-                        "seq 3000000 > first; cp first $A/first; cp $A/first $A/last; rm $A/first; sync $A/last")
+                        "seq 3000000 > first; cp first $A/first; cp $A/first $A/last; cp $A/first $A/other;"
+                                + " rm $A/first; sync $A/last $A/other")
                 .orThrow();
         cluster.stop("node1");
         startFull();
-        shell("truncate -s 1M $A/last; head -c 1M first | cmp - $B/last").orThrow();
+        assertTruncatesTo("last", 2_000_001);
+        assertTruncatesTo("last", 1 << 20);
 
         cluster.stop("node1");
         cluster.environment().put("KEELFS_RESERVE", "16000G");
         cluster.up();
+        assertTruncatesTo("other", 1_000_001);
         shell("truncate -s 0 $A/last; test ! -s $B/last; rm $A/last").orThrow();
+
+        makeRoom();
+        shell("truncate -s 1000001 first; truncate -s 2M first $B/other; cmp first $A/other")
+                .orThrow();
+    }
+
+    private void assertTruncatesTo(String name, int size) {
+        shell(
+                        "truncate -s %2$d $A/%1$s; sync $A/%1$s; head -c %2$d first | cmp - $B/%1$s"
+                                .formatted(name, size))
+                .orThrow();
     }
 
     @Test
