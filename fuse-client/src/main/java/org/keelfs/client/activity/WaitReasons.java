@@ -83,13 +83,15 @@ public final class WaitReasons {
                                 .filter(each -> concerns(each, inode))
                                 .map(each -> describe(each, operation, named)),
                         Stream.ofNullable(data.writeBackFailure(inode)),
+                        Stream.ofNullable(chunks.layoutDelay(inode)),
                         // The operation may wait for another file, or for room in the buffer.
                         others.getBlockersList().stream()
                                 .map(each -> describe(each, operation, named)),
                         Stream.of(chunks.awaitedNodes(null))
                                 .filter(nodes -> !nodes.isEmpty())
                                 .map(nodes -> "storage nodes: " + nodes),
-                        Stream.ofNullable(data.writeBackFailure(null)))
+                        Stream.ofNullable(data.writeBackFailure(null)),
+                        Stream.ofNullable(chunks.layoutDelay(null)))
                 .flatMap(reasons -> reasons)
                 .findFirst()
                 .orElse("other operations of this mount");

@@ -606,6 +606,15 @@ public final class ChunkIo implements AutoCloseable {
         return nodes.describe(ticker.awaited(inode, NOTABLE_NS));
     }
 
+    /**
+     * Why a chunk of a file cannot be opened yet, as text. Null: no chunk waits.
+     *
+     * @param inode null stands for any file
+     */
+    public @Nullable String layoutDelay(@Nullable InodeId inode) {
+        return opener.anyDelay(inode) instanceof String why ? "a chunk: " + why : null;
+    }
+
     @Override
     public void close() {
         sweeping.cancel(false);

@@ -132,6 +132,15 @@ final class ChunkOpener {
         return delays.get(position);
     }
 
+    /** See {@link ChunkIo#layoutDelay}. */
+    @Nullable String anyDelay(@Nullable InodeId inode) {
+        return delays.entrySet().stream()
+                .filter(entry -> inode == null || inode.equals(entry.getKey().inode()))
+                .map(Map.Entry::getValue)
+                .findFirst()
+                .orElse(null);
+    }
+
     RoundTimes times(long attemptMs) {
         return times(attemptMs, deadlines.ofAttempts().timeoutMs());
     }
