@@ -109,13 +109,19 @@ public final class KernelMount extends MountLife {
             devices.forEach(Device::close);
             throw e;
         }
-        Mounting.setReadAhead(onServed(), options.readAheadKb());
+        MountPoint.Mounted mounted = onServed();
+        Mounting.setReadAhead(mounted, options.readAheadKb());
+        watch(requests::interruptKilled);
+        if (mounted != null) {
+            var limit = new BackgroundLimit(mounted);
+            watch(() -> limit.allowFor(requests.stalled()));
+        }
+    }
+
+    private void watch(Runnable check) {
         var _ =
                 watch.scheduleWithFixedDelay(
-                        requests::interruptKilled,
-                        KILL_PERIOD_MS,
-                        KILL_PERIOD_MS,
-                        TimeUnit.MILLISECONDS);
+                        check, KILL_PERIOD_MS, KILL_PERIOD_MS, TimeUnit.MILLISECONDS);
     }
 
     /** The first request is INIT. The kernel sends nothing else before the answer. */

@@ -1,11 +1,14 @@
 package org.keelfs.fuse.kernel;
 
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
+import org.keelfs.client.activity.MountInspector;
 import org.keelfs.client.activity.Processes;
 import org.keelfs.client.activity.WaitingCall;
+import org.keelfs.fuse.kernel.protocol.FuseStructs.Getxattr;
 import org.keelfs.fuse.kernel.protocol.FuseStructs.ReadIn;
 import org.keelfs.fuse.kernel.protocol.Opcode;
 import org.keelfs.model.InodeId;
@@ -43,6 +46,12 @@ final class Requests {
     /** Nobody can kill a process that exits. So it waits only this long for its last close(2). */
     private static final long EXIT_NS = 30_000_000_000L;
 
+    /** A read or write counts as stalled after this time. */
+    private static final long STALLED_NS = 1_000_000_000;
+
+    /** Stalled requests make room for others while their buffers stay below this sum. */
+    private static final long STALLED_BYTES_MAX = 256L << 20;
+
     /**
      * One request in progress. It guards its own interrupts: none arrives after {@link
      * Requests#leave}.
@@ -58,6 +67,8 @@ final class Requests {
         private final boolean isDirectRead;
         private final @Nullable Name name;
         private final long sinceNs;
+        private final int bufferBytes;
+        private final boolean isSync;
         private boolean done;
         private volatile boolean answered;
         private final Runnable abandonment;
@@ -76,6 +87,11 @@ final class Requests {
             this.abandonment = x.abandonment();
             this.opcode = x.opcode();
             this.inode = x.inode();
+            this.bufferBytes = Serving.bufferBytes(x);
+            this.isSync =
+                    opcode == Opcode.GETXATTR
+                            && MountInspector.SYNC.equals(
+                                    new String(x.stringAt(Getxattr.SIZE), StandardCharsets.UTF_8));
             this.mayWaitForEver = opcode == Opcode.SETLKW;
             // The kernel names a lock owner when it reads for a system call, not for a page.
             this.isDirectRead =
@@ -91,7 +107,14 @@ final class Requests {
         private WaitingCall operation(long nowNs) {
             String what = mayWaitForEver ? "lock" : Opcode.name(opcode).toLowerCase(Locale.ROOT);
             return new WaitingCall(
-                    unique, what, inode, name, pid, uid, mayWaitForEver, nowNs - sinceNs);
+                    unique,
+                    isSync ? "sync" : what,
+                    inode,
+                    name,
+                    pid,
+                    uid,
+                    mayWaitForEver,
+                    nowNs - sinceNs);
         }
 
         /** Whether the kernel may hold the directory's lock until this request is answered. */
@@ -265,6 +288,21 @@ final class Requests {
             }
         }
         return false;
+    }
+
+    /** The number of stalled reads and writes, as far as {@link #STALLED_BYTES_MAX} allows. */
+    int stalled() {
+        long nowNs = System.nanoTime();
+        long bytes = 0;
+        int count = 0;
+        for (Ticket ticket : waiting.values()) {
+            if ((ticket.opcode == Opcode.READ || ticket.opcode == Opcode.WRITE)
+                    && nowNs - ticket.sinceNs > STALLED_NS) {
+                bytes += ticket.bufferBytes;
+                count += bytes <= STALLED_BYTES_MAX ? 1 : 0;
+            }
+        }
+        return count;
     }
 
     /** Number of requests in progress. */

@@ -233,6 +233,13 @@ final class Serving {
         }
     }
 
+    /** About the memory that a waiting request holds outside the pools. */
+    static int bufferBytes(Exchange x) {
+        return x.length() > COPIED_MAX
+                ? BUFFER_BYTES
+                : COPIED_MAX + SMALL_REPLY + Math.max(SMALL_REPLY, x.askedBytes());
+    }
+
     private static NativeBuffer spareReply(Exchange x) {
         return new NativeBuffer(
                 Exchange.BODY_AT

@@ -37,11 +37,14 @@ final class OutageTest {
     void aMountThatWaitsForNodesKeepsItsSession() {
         hosts.run(
 """
-mkdir $A/one $A/other; seq 5000 >expected; sync $A/*
+mkdir $A/one $A/other; seq 5000 >expected; sync $A/*; admin status --wait-nodes 3 || true
 signal STOP node2 node3; cp expected $A/one/f; cp expected $A/other/g
 ls -l $B/one & ls=$!; sync $A/other/g & sync=$!
-sleep 70; exits 0 $KEELFS waits $A; says node2
-signal CONT node2 node3; wait $ls; wait $sync
+$KEELFS sync $A & all=$!
+sleep 70; exits 0 $KEELFS waits $A; says node2; says "\\<sync of /"
+dd if=expected of=$C/late bs=64M seek=1 conv=fsync & late=$!
+await '[[ $($KEELFS waits $C) = *"too few nodes are alive"* ]]'
+signal CONT node2 node3; wait $late; wait $ls; wait $sync; wait $all
 cmp expected $B/one/f; cmp expected $B/other/g; is $(suspensions) 0
 """);
     }
@@ -58,6 +61,21 @@ signal CONT node1 node2 node3; wait $reader; sync $A/f; cmp $A/f $B/f
 """);
     }
 
+    /** The kernel has one limit for the asynchronous requests of all files. */
+    @Test
+    void aDeepQueueOnOneFileDoesNotStopTheOthers() {
+        hosts.run(
+"""
+head -c 4M /dev/urandom >$B/dead; sync $B/dead; truncate -s 1M $A/hole; sync $A/hole
+signal STOP node1 node2 node3
+fio --name=deep --filename=$A/dead --readonly --rw=randread --direct=1 --ioengine=libaio --iodepth=600 & fio=$!
+waiting=/sys/fs/fuse/connections/$(mountpoint -d $D/mnt1 | cut -d: -f2)/waiting
+await '[ $(<$waiting) -ge 128 ]'; timeout -s KILL 30 cmp -n 1M $A/hole /dev/zero
+signal CONT node1 node2 node3; wait $fio
+await '[ $(<${waiting%/*}/max_background) = 128 ]'
+""");
+    }
+
     @Test
     void aWaitingProgramCanBeKilled() {
         hosts.run(
@@ -70,6 +88,19 @@ done
 sleep 2; kill -9 ${waiting[@]}
 for pid in ${waiting[@]}; do await "[ ! -e /proc/$pid ]"; done
 signal CONT node1 node2 node3 metadata1; is $(<$B/dirty) dirty
+""");
+    }
+
+    /** The unit of a mount sends SIGTERM, and waits for 120 s. */
+    @Test
+    void aShutdownEndsAndLogsWhatIsNotSaved() {
+        hosts.run(
+"""
+echo base >$C/f; sync $C/f; mount=$(<$D/pid/mount3.pid)
+signal STOP node1 node2 node3; echo more >>$C/f; signal STOP metadata1; signal TERM mount3
+await '[ ! -e /proc/$mount/exe ]'; grep "Unsaved data is lost: /$N/f" $D/log/mount3.log
+exits 1 grep " $D/mnt3 " /proc/mounts
+signal CONT node1 node2 node3 metadata1; remount3
 """);
     }
 
