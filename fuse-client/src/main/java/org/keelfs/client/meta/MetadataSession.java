@@ -624,7 +624,7 @@ public final class MetadataSession implements AutoCloseable {
             Answers.await(call, "CLOSE_SESSION").release();
         } catch (RuntimeException e) {
             LOG.warn(
-                    "The session could not be closed, the server will evict it: {}",
+                    "The session could not be closed. `keelfs session evict` ends it: {}",
                     e.getMessage());
         }
     }

@@ -28,6 +28,9 @@ final class LossGuard {
     /** Inodes whose leases were broken while file locks were lost. */
     private final Set<InodeId> exposed = ConcurrentHashMap.newKeySet();
 
+    /** Set when {@link #exposed} overflows: all inodes then count as exposed. */
+    private volatile boolean allExposed;
+
     LossGuard(LockedInodes locks) {
         this.locks = locks;
     }
@@ -41,6 +44,10 @@ final class LossGuard {
     /** The locks are reclaimed, and these leases were broken. */
     void onResuming(List<InodeId> broken) {
         if (locks.processesWithLostLocks().isEmpty()) {
+            exposed.clear();
+            allExposed = false;
+        } else if (allExposed || exposed.size() + broken.size() > INODES_MAX) {
+            allExposed = true;
             exposed.clear();
         } else {
             exposed.addAll(broken);
@@ -57,8 +64,7 @@ final class LossGuard {
     /** Throws EIO if a call must not change or remove this inode. */
     void beforeChange(Call call, InodeId inode) {
         requireMoved(inode);
-        if (!exposed.isEmpty()
-                && exposed.contains(inode)
+        if ((exposed.contains(inode) || allExposed)
                 && locks.processesWithLostLocks().stream()
                         .anyMatch(process -> runsUnder(call.pid(), process))) {
             throw new FsException(Errno.EIO, inode + ": the caller has lost a file lock");
