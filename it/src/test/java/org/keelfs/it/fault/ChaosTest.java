@@ -24,10 +24,10 @@ import org.keelfs.it.cluster.Shell;
 import org.keelfs.it.cluster.Tags;
 
 /** Short runs of scripts/chaos. */
-@Timeout(value = 480, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
+@Timeout(value = 860, unit = TimeUnit.SECONDS, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
 @Tag(Tags.CHAOS)
 final class ChaosTest {
-    private static final Duration RUN = Duration.ofSeconds(420);
+    private static final Duration RUN = Duration.ofSeconds(800);
 
     @TempDir(factory = ClusterDirectory.class, cleanup = CleanupMode.ON_SUCCESS)
     Path directory;

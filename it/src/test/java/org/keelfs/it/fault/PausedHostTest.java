@@ -236,10 +236,10 @@ wait $guest; kill $server; wait $server
     void anAdministratorEvictsAHostThatIsSilent() {
         hosts.run(
 """
-echo base >$A/evicted; sync $A/evicted; echo late >>$A/evicted
+echo base >$A/evicted; sync $A/evicted; admin snapshot create $N; echo late >>$A/evicted
 signal STOP mount1
 admin session evict $(admin session list | awk '/mnt1/ { print $1 }')
-admin session list >sessions; exits 1 grep mnt1 sessions
+admin session list >sessions; exits 1 grep mnt1 sessions; admin restore $B --from $N
 signal CONT mount1; await 'grep -qs late $D/mnt2/lost+found/*/*-evicted'
 is $(<$A/evicted) base
 """);

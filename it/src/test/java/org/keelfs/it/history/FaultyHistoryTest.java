@@ -2,7 +2,10 @@ package org.keelfs.it.history;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AutoClose;
@@ -41,7 +44,7 @@ final class FaultyHistoryTest {
     @AutoClose private Cluster cluster;
 
     @BeforeAll
-    void start() {
+    void start() throws IOException {
         cluster =
                 Cluster.builder()
                         .optimized()
@@ -54,6 +57,15 @@ final class FaultyHistoryTest {
                         .setting("heartbeat", "500ms")
                         .setting("operation-timeout", "30s")
                         .start(directory.resolve("run"));
+        // The first handshakes of a cold JVM can outlast the short term, which would be an
+        // unplanned loss.
+        for (int mount = 1; mount <= MOUNTS; mount++) {
+            Files.writeString(
+                    cluster.mount(mount).resolve("warm" + mount),
+                    "x",
+                    StandardOpenOption.CREATE,
+                    StandardOpenOption.SYNC);
+        }
     }
 
     @Test
