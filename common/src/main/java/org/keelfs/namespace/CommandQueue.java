@@ -24,7 +24,7 @@ public final class CommandQueue<P> {
      * Commands of one batch; the server refuses more. So one log record keeps others waiting for
      * some ten milliseconds at most.
      */
-    public static final int BATCH_COMMANDS_MAX = 1024;
+    public static final int BATCH_COMMANDS_MAX = (int) QuotaRow.MOUNT_ALLOWANCE.files();
 
     /** Bytes of one batch. A batch with its answers stays far below a frame. */
     public static final int BATCH_BYTES_MAX = 256 * 1024;

@@ -11,6 +11,7 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.host.Owner;
 import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.cli.mount.ClientSettings;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.crypto.Keyring;
@@ -122,20 +123,19 @@ public final class VolumeCommand {
         }
     }
 
-    /** The volume of a new cluster. */
-    public static final String MAIN = "main";
-
     /**
-     * Makes the volume {@link #MAIN}, unless it exists. The volume belongs to the user of this
-     * process.
+     * Makes the volume {@link #ClientSettings.MAIN_VOLUME}, unless it exists. The volume belongs to
+     * the user of this process.
      *
      * @param password made if it is missing, but only for a new volume: it would open no other
      */
     public static void makeMain(AdminConnection server, int replicas, Path password)
             throws IOException, InterruptedException {
         var all = server.volume(VolumeRequest.newBuilder().setList(true).build());
-        if (all.getVolumesList().stream().noneMatch(volume -> volume.getName().equals(MAIN))) {
-            var volume = volume(MAIN, replicas, CHUNK_MIB, Owner.ofThisProcess());
+        if (all.getVolumesList().stream()
+                .noneMatch(volume -> volume.getName().equals(ClientSettings.MAIN_VOLUME))) {
+            var volume =
+                    volume(ClientSettings.MAIN_VOLUME, replicas, CHUNK_MIB, Owner.ofThisProcess());
             PasswordFile.generateIfMissing(password);
             make(server, volume, PasswordFile.read(password));
         }

@@ -14,6 +14,7 @@ import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.Services;
 import org.keelfs.cli.host.ThisHost;
+import org.keelfs.cli.mount.ClientSettings;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.config.ConfigFile;
@@ -126,7 +127,9 @@ final class ClusterCreate implements Callable<Integer> {
             System.err.printf("the cluster %s is up, with the volume main%n", name);
             ClusterInvite.print(server, admin, paths, invitations, false);
             try {
-                var _ = VolumeCommand.password(server, VolumeCommand.MAIN, paths.password());
+                var _ =
+                        VolumeCommand.password(
+                                server, ClientSettings.MAIN_VOLUME, paths.password());
             } catch (CliException e) {
                 // The servers need no password, and an administrator may keep it elsewhere.
                 System.err.println(e.getMessage());
@@ -189,7 +192,7 @@ final class ClusterCreate implements Callable<Integer> {
         issue(authority, hostname + "-client1", Role.CLIENT);
         files.client(
                 "client",
-                VolumeCommand.MAIN,
+                ClientSettings.MAIN_VOLUME,
                 hostname + "-client1",
                 server,
                 ConfigFiles.rackLine(options.rack));

@@ -15,6 +15,7 @@ import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.JoinClient;
 import org.keelfs.cli.host.PasswordFile;
+import org.keelfs.cli.mount.ClientSettings;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
 import org.keelfs.client.mount.MountConfig;
@@ -136,7 +137,7 @@ final class ClusterInvite implements Callable<Integer> {
             request.setRights(limits);
         }
         if (client) {
-            String volume = VolumeCommand.MAIN;
+            String volume = ClientSettings.MAIN_VOLUME;
             Path file = PasswordFile.defaultFile(paths);
             // The host of a further metadata server need not be a client.
             if (Files.exists(paths.client())) {
@@ -155,7 +156,9 @@ final class ClusterInvite implements Callable<Integer> {
             try {
                 byte[] password =
                         VolumeCommand.password(
-                                server, VolumeCommand.MAIN, PasswordFile.defaultFile(paths));
+                                server,
+                                ClientSettings.MAIN_VOLUME,
+                                PasswordFile.defaultFile(paths));
                 request.setPassword(ByteString.copyFrom(secret.encrypt(password)));
             } catch (CliException e) {
                 // The servers need no password, and an administrator may keep it elsewhere.

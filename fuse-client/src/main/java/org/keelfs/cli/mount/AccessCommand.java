@@ -58,7 +58,7 @@ public final class AccessCommand {
         int change(TreeChange change) throws IOException {
             var refused = new LinkedHashSet<String>();
             try (var session = options.open()) {
-                change.run(session.access(), gid(session), refused::add);
+                change.run(new TreeAccess(session), gid(session), refused::add);
             }
             if (!refused.isEmpty()) {
                 throw new CliException(
@@ -164,10 +164,10 @@ public final class AccessCommand {
             try (var session = options.open()) {
                 Attributes inode = session.files().attributes(path);
                 for (Acl.AclRight right :
-                        session.access().acl(inode).rights(inode.uid(), inode.gid())) {
+                        new TreeAccess(session).acl(inode).rights(inode.uid(), inode.gid())) {
                     lines.add(listed(session, right, right.id(), false));
                 }
-                Acl inherited = session.access().defaultAcl(inode);
+                Acl inherited = new TreeAccess(session).defaultAcl(inode);
                 if (inherited != null) {
                     for (Acl.AclRight right : inherited.rights(inode.uid(), inode.gid())) {
                         // A new file has owners of its own.

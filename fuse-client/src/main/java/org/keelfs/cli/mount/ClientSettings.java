@@ -9,7 +9,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.ConfigFiles;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
@@ -22,7 +21,10 @@ import org.keelfs.config.ConfigFile;
  * Configuration of a client from a file, the environment and the command line. The command line
  * wins.
  */
-final class ClientSettings {
+public final class ClientSettings {
+    /** The first volume of a cluster, and the default of commands. */
+    public static final String MAIN_VOLUME = "main";
+
     private final @Nullable Path file;
     private final Map<String, String> options = new HashMap<>();
 
@@ -40,7 +42,7 @@ final class ClientSettings {
         List<String> keys = login.volumes();
         String name =
                 Objects.requireNonNullElse(
-                        volume, keys.size() == 1 ? keys.getFirst() : VolumeCommand.MAIN);
+                        volume, keys.size() == 1 ? keys.getFirst() : MAIN_VOLUME);
         if (!keys.contains(name)) {
             throw new CliException(
                     ExitCode.NOT_FOUND,

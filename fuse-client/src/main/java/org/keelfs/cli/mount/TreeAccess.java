@@ -35,10 +35,10 @@ final class TreeAccess {
 
     private record Visit(String path, Attributes inode) {}
 
-    TreeAccess(FileSystem files, VolumeFiles paths, Call call) {
-        this.files = files;
-        this.paths = paths;
-        this.call = call;
+    TreeAccess(VolumeSession session) {
+        this.files = session.fileSystem();
+        this.paths = session.files();
+        this.call = session.call();
     }
 
     /** The ACL of an inode, or the one that its mode stands for. */

@@ -16,7 +16,6 @@ import org.keelfs.base.Plural;
 import org.keelfs.cli.admin.AdminConfig;
 import org.keelfs.cli.admin.AdminConnection;
 import org.keelfs.cli.admin.AdminOptions;
-import org.keelfs.cli.admin.VolumeCommand;
 import org.keelfs.cli.host.InstallPaths;
 import org.keelfs.cli.host.LoginFiles;
 import org.keelfs.cli.host.MountTable;
@@ -35,7 +34,6 @@ import org.keelfs.client.pack.Packer;
 import org.keelfs.config.ConfigFile;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.Caller;
-import org.keelfs.model.InodeId;
 import org.keelfs.model.SessionRights;
 import org.keelfs.model.VolumeRole;
 import org.keelfs.wire.proto.MetadataProto.PackRunCounts;
@@ -51,7 +49,6 @@ public final class VolumeSession implements AutoCloseable {
     private final Call call;
     private final VolumeFiles files;
     private final BlockDevices devices;
-    private final TreeAccess access;
 
     /** Options of commands that work on the files of a volume. */
     public static final class Options {
@@ -129,7 +126,9 @@ public final class VolumeSession implements AutoCloseable {
                                 : Map.of();
                 return new VolumeConnection(
                         admin,
-                        volume == null ? host.getOrDefault("volume", VolumeCommand.MAIN) : volume);
+                        volume == null
+                                ? host.getOrDefault("volume", ClientSettings.MAIN_VOLUME)
+                                : volume);
             }
             MountConfig host = hostSettings();
             return new VolumeConnection(
@@ -238,7 +237,6 @@ public final class VolumeSession implements AutoCloseable {
         this.call = new Call(caller(), pid, UMASK, true);
         this.files = new VolumeFiles(stack.fileSystem(), call);
         this.devices = stack.devices(call);
-        this.access = new TreeAccess(stack.fileSystem(), files, call);
     }
 
     /**
@@ -252,8 +250,9 @@ public final class VolumeSession implements AutoCloseable {
                 : new FsException(Errno.EIO, message + " [" + failure + "]", error);
     }
 
-    TreeAccess access() {
-        return access;
+    /** All parts of this client. */
+    public ClientStack stack() {
+        return stack;
     }
 
     List<NamedId> resolve(ResolveNamesRequest.Builder request) {
@@ -294,19 +293,6 @@ public final class VolumeSession implements AutoCloseable {
                     ExitCode.UNSAVED,
                     "could not save the changes of " + Plural.of(missing, "file"));
         }
-    }
-
-    /**
-     * A file is about to change. When many files of a directory do, one call gets their WRITE
-     * leases.
-     */
-    public void prefetchForChange(InodeId file) {
-        stack.vfs().prefetcher().beforeChange(call, file);
-    }
-
-    /** Gives a file the chunks of another one, which is not shorter. */
-    public void cloneFile(InodeId source, InodeId target) {
-        stack.checked().cloneFile(call, source, target);
     }
 
     /** Tells which files share their chunks. */

@@ -5,7 +5,9 @@ import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
+import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
+import org.keelfs.cli.transfer.TransferException;
 import org.keelfs.config.ConfigException;
 import org.keelfs.rpc.RpcException;
 
@@ -65,15 +67,19 @@ public final class ExitCode {
                         case UNREACHABLE, DEADLINE, NOT_LEADER -> UNREACHABLE;
                         default -> FAILURE;
                     };
-            case FsException e ->
-                    switch (e.errno()) {
-                        case EINVAL, EISDIR, ENAMETOOLONG, ENOTDIR -> USAGE;
-                        case ENOENT -> NOT_FOUND;
-                        case EACCES, EPERM, EROFS, EKEYREJECTED -> REFUSED;
-                        case EBUSY, EEXIST -> IN_USE;
-                        case ETIMEDOUT -> UNREACHABLE;
-                        default -> FAILURE;
-                    };
+            case FsException e -> ofErrno(e.errno());
+            case TransferException e -> ofErrno(e.errno());
+            default -> FAILURE;
+        };
+    }
+
+    private static int ofErrno(Errno errno) {
+        return switch (errno) {
+            case EINVAL, EISDIR, ENAMETOOLONG, ENOTDIR -> USAGE;
+            case ENOENT -> NOT_FOUND;
+            case EACCES, EPERM, EROFS, EKEYREJECTED -> REFUSED;
+            case EBUSY, EEXIST -> IN_USE;
+            case ETIMEDOUT -> UNREACHABLE;
             default -> FAILURE;
         };
     }

@@ -3,12 +3,13 @@ package org.keelfs.cli.output;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.keelfs.base.Printable;
+import org.keelfs.cli.transfer.ProgressLine;
 
 /**
  * One line on standard error that is written again and again. Shows nothing when standard error is
  * no terminal. Used by one thread.
  */
-public final class TerminalLine {
+public final class TerminalLine implements ProgressLine {
     private static final String CLEAR = "\r\033[K";
     private static final int BAR = 20;
 
@@ -27,11 +28,13 @@ public final class TerminalLine {
         }
     }
 
+    @Override
     public boolean isShown() {
         return shown;
     }
 
     /** Replaces the line. */
+    @Override
     public void show(String line) {
         if (shown) {
             System.err.print(CLEAR + Printable.of(line));
@@ -39,6 +42,7 @@ public final class TerminalLine {
     }
 
     /** The last line stays on the terminal. */
+    @Override
     public void end(String line) {
         if (shown) {
             System.err.println(CLEAR + Printable.of(line));

@@ -93,7 +93,9 @@ public final class BatchCommand implements Callable<Integer> {
 
     private static LineResult apply(NameChange change, VolumeTree tree, VolumeSession session) {
         try {
-            change.apply(tree, session::prefetchForChange);
+            change.apply(
+                    tree,
+                    file -> session.stack().vfs().prefetcher().beforeChange(session.call(), file));
             return new LineResult(change.line(), 0, "OK");
         } catch (FsException e) {
             if (UNKNOWN.contains(e.errno())) {

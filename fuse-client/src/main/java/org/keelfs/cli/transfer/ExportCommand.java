@@ -3,6 +3,7 @@ package org.keelfs.cli.transfer;
 import java.io.FileOutputStream;
 import java.io.IOException;
 import java.util.concurrent.Callable;
+import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
@@ -44,7 +45,10 @@ public final class ExportCommand implements Callable<Integer> {
                             session.fileSystem(),
                             session.call(),
                             name,
-                            line -> System.err.println("keelfs export: " + line));
+                            new TransferReport(
+                                    line -> System.err.println("keelfs export: " + line),
+                                    new TerminalLine()),
+                            Executors::newVirtualThreadPerTaskExecutor);
             if (since == null) {
                 export.writeTo(out);
             } else {

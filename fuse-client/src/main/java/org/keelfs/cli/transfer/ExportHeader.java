@@ -5,8 +5,6 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 
 /**
  * The header of an export: its snapshot, and with {@code --since} the older snapshot and the names
@@ -58,8 +56,8 @@ final class ExportHeader {
 
     private static void requireRoom(long bytes) {
         if (bytes > BYTES_MAX) {
-            throw new CliException(
-                    ExitCode.FAILURE,
+            throw new TransferException(
+                    Errno.EIO,
                     "too many names have moved or gone for one stream; export a snapshot in between, or the whole snapshot");
         }
     }

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -41,12 +40,13 @@ final class ExportWriter implements AutoCloseable {
     private final FileSystem files;
     private final TarWriter tar;
     private final TransferReport report;
-    private final ExecutorService workers = Executors.newVirtualThreadPerTaskExecutor();
+    private final ExecutorService workers;
     private final Deque<CompletableFuture<@Nullable Prepared>> ahead = new ArrayDeque<>();
 
     private record Prepared(TreeEntry entry, List<DataRange> ranges, TarWriter.Body body) {}
 
-    ExportWriter(VolumeTree tree, TarWriter tar, TransferReport report) {
+    ExportWriter(VolumeTree tree, TarWriter tar, TransferReport report, ExecutorService workers) {
+        this.workers = workers;
         this.tree = tree;
         this.files = tree.files();
         this.tar = tar;

@@ -7,12 +7,12 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.client.api.AttributeChange;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.Created;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.OpenFlags;
+import org.keelfs.client.mount.ClientStack;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.FileType;
@@ -36,7 +36,7 @@ final class FileRestore {
      */
     private static final int COMPARED_BYTES_MAX = 1 << 20;
 
-    private final VolumeSession session;
+    private final ClientStack client;
     private final VolumeTree tree;
     private final FileSystem files;
     private final Call call;
@@ -50,14 +50,14 @@ final class FileRestore {
     /** The name that an old file gets. */
     record LiveName(InodeId parent, EntryPath path) {}
 
-    FileRestore(VolumeSession session, VolumeTree tree, RestoreOrder order, TransferReport report) {
-        this.session = session;
+    FileRestore(ClientStack client, VolumeTree tree, RestoreOrder order, TransferReport report) {
+        this.client = client;
         this.tree = tree;
         this.files = tree.files();
         this.call = tree.call();
         this.order = order;
         this.attributes = new AttributeWriter(tree, report);
-        this.comparison = new FileComparison(tree, session.chunkMaps());
+        this.comparison = new FileComparison(tree, client.chunkMaps());
     }
 
     @Nullable Attributes find(LiveName name) {
@@ -204,7 +204,7 @@ final class FileRestore {
                                         handle,
                                         false));
             }
-            session.cloneFile(old.inode(), now.inode());
+            client.checked().cloneFile(call, old.inode(), now.inode());
         } catch (FsException e) {
             if (opened) {
                 tree.chmod(now.inode(), now.mode());
@@ -274,7 +274,7 @@ final class FileRestore {
                             OpenFlags.WRITE_ONLY | OpenFlags.EXCLUSIVE);
             made = created.entry().attributes().inode();
             try {
-                session.cloneFile(old.inode(), made);
+                client.checked().cloneFile(call, old.inode(), made);
             } finally {
                 files.release(call, made, created.opened().handle(), 0, false);
             }

@@ -6,6 +6,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import org.keelfs.cli.host.MountTable;
 import org.keelfs.cli.mount.VolumeFiles;
 import org.keelfs.cli.mount.VolumePath;
@@ -25,6 +27,12 @@ import picocli.CommandLine.Parameters;
         description =
                 "Copies a tar stream or a local directory into a volume, without a mount. Run it again after an interruption.")
 public final class ImportCommand implements Callable<Integer> {
+    /**
+     * Files at a time. A worker waits for the source's disk, or for the nodes when it replaces a
+     * file.
+     */
+    private static final int WORKERS = 16;
+
     @Mixin VolumeSession.Options options = new VolumeSession.Options();
 
     @Parameters(
@@ -63,7 +71,10 @@ public final class ImportCommand implements Callable<Integer> {
                             session.call(),
                             to,
                             session::sync,
-                            line -> System.err.println("keelfs import: " + line));
+                            new TransferReport(
+                                    line -> System.err.println("keelfs import: " + line),
+                                    new TerminalLine()),
+                            ImportCommand::workers);
             if (isDirectory) {
                 run.fromDirectory(path);
             } else {
@@ -71,6 +82,11 @@ public final class ImportCommand implements Callable<Integer> {
             }
         }
         return ExitCode.OK;
+    }
+
+    private static ExecutorService workers() {
+        return Executors.newFixedThreadPool(
+                WORKERS, Thread.ofPlatform().daemon().name("keelfs-import-", 1).factory());
     }
 
     /** A path of a mount would become a chain of new directories in the volume. */

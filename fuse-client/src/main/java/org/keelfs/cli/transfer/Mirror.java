@@ -8,8 +8,6 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.transfer.ExportHeader.OldName;
 import org.keelfs.crypto.Sha256;
 import org.keelfs.model.Attributes;
@@ -145,8 +143,8 @@ final class Mirror {
                                 : "has an unfinished import of "
                                         + nameIn(state)
                                         + "; run that import again first";
-        throw new CliException(
-                ExitCode.REFUSED,
+        throw new TransferException(
+                Errno.EPERM,
                 "the stream has the changes since %s, but the directory %s"
                         .formatted(nameIn(DONE + since), found));
     }
@@ -166,8 +164,8 @@ final class Mirror {
                         ? force && old.to() == null
                         : found.isDirectory() == old.isDirectory();
         if (!fits) {
-            throw new CliException(
-                    ExitCode.REFUSED,
+            throw new TransferException(
+                    Errno.EPERM,
                     old.from()
                             + " is missing or has another type: the directory has changed since its last import");
         }

@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -22,6 +24,7 @@ import org.keelfs.cli.mount.VolumePath;
 import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.output.CliException;
 import org.keelfs.cli.output.ExitCode;
+import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.client.mount.VolumeSnapshots;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
@@ -42,6 +45,9 @@ import picocli.CommandLine.Parameters;
             "With the role root it first takes a snapshot, overwrites files, and without --to removes what is newer. Other users remove nothing."
         })
 public final class RestorePathCommand implements Callable<Integer> {
+    /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
+    private static final int WORKERS = 64;
+
     private static final DateTimeFormatter UNDO_NAME =
             DateTimeFormatter.ofPattern("'before-restore-'uuuu-MM-dd-HHmmss.SSS", Locale.ROOT)
                     .withZone(ZoneOffset.UTC);
@@ -81,7 +87,9 @@ public final class RestorePathCommand implements Callable<Integer> {
         if (Stream.of(source, target).anyMatch(each -> each.names().indexOf(Name.SNAPSHOTS) == 0)) {
             throw new CliException(ExitCode.USAGE, "give the path without .snapshots/NAME");
         }
-        var report = new TransferReport(line -> System.err.println("keelfs restore: " + line));
+        var report =
+                new TransferReport(
+                        line -> System.err.println("keelfs restore: " + line), new TerminalLine());
         try (var session = options.of(source).open("(restore)", VolumeTree.SETTINGS)) {
             ListSnapshotsReply snapshots = session.snapshots().list(false);
             SnapshotValue snapshot = VolumeSnapshots.named(snapshots, from);
@@ -94,7 +102,7 @@ public final class RestorePathCommand implements Callable<Integer> {
                     snapshots.getMayManage() ? takeUndo(session, target, exists) : null;
             try (var restore =
                     new TreeRestore(
-                            session,
+                            session.stack(),
                             old,
                             new RestoreOrder(
                                     snapshot,
@@ -102,7 +110,8 @@ public final class RestorePathCommand implements Callable<Integer> {
                                     EntryPath.of(target.names()),
                                     undo,
                                     force),
-                            report)) {
+                            report,
+                            workers())) {
                 restore.run();
             } finally {
                 report.end();
@@ -111,6 +120,11 @@ public final class RestorePathCommand implements Callable<Integer> {
         }
         report.requireComplete();
         return ExitCode.OK;
+    }
+
+    private static ExecutorService workers() {
+        return Executors.newFixedThreadPool(
+                WORKERS, Thread.ofPlatform().daemon().name("keelfs-restore-", 1).factory());
     }
 
     /** Two clusters may have volumes and snapshots of the same names. */

@@ -8,12 +8,11 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.Consumer;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.transfer.VolumeTree.PageName;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
@@ -32,6 +31,7 @@ public final class SnapshotExport {
     private final String name;
     private final VolumeTree tree;
     private final TransferReport report;
+    private final Supplier<ExecutorService> workers;
 
     /** A directory that is being listed. */
     private static final class Level {
@@ -51,13 +51,19 @@ public final class SnapshotExport {
     }
 
     /**
-     * @param messages gets a line for each warning, and for each entry that is left out
+     * @param workers makes the threads of one run, which closes them
      */
-    public SnapshotExport(FileSystem files, Call call, String name, Consumer<String> messages) {
+    public SnapshotExport(
+            FileSystem files,
+            Call call,
+            String name,
+            TransferReport report,
+            Supplier<ExecutorService> workers) {
         this.volume = new VolumeTree(files, call, InodeId.ROOT);
         this.name = name;
         this.tree = volume.below(rootOf(name).inode());
-        this.report = new TransferReport(messages);
+        this.report = report;
+        this.workers = workers;
     }
 
     private Attributes rootOf(String snapshot) {
@@ -66,7 +72,7 @@ public final class SnapshotExport {
                         ? null
                         : volume.find(EntryPath.TOP.child(Name.SNAPSHOTS).child(Name.of(snapshot)));
         if (root == null) {
-            throw new CliException(ExitCode.NOT_FOUND, "there is no snapshot '" + snapshot + "'");
+            throw new TransferException(Errno.ENOENT, "there is no snapshot '" + snapshot + "'");
         }
         return root;
     }
@@ -95,8 +101,8 @@ public final class SnapshotExport {
         String older = idOf(since);
         int from = rootOf(since).inode().snapshot();
         if (from >= tree.top().snapshot()) {
-            throw new CliException(
-                    ExitCode.USAGE,
+            throw new TransferException(
+                    Errno.EINVAL,
                     "the snapshot '%s' is not older than '%s'".formatted(since, name));
         }
         var changes = new ArrayList<ChangePlan.ChangedPaths>();
@@ -128,7 +134,7 @@ public final class SnapshotExport {
 
     private void write(OutputStream out, List<String> header, Entries entries) throws IOException {
         var tar = new TarWriter(out);
-        try (var writer = new ExportWriter(tree, tar, report)) {
+        try (var writer = new ExportWriter(tree, tar, report, workers.get())) {
             tar.writeComments(header);
             entries.addTo(writer);
             writer.drain();

@@ -7,16 +7,13 @@ import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
 import org.keelfs.base.Printable;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
-import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.report.Units;
 
 /**
  * Counts the entries of an export or import, shows the progress, and tells what is left out.
  * Guarded by itself.
  */
-final class TransferReport {
+public final class TransferReport {
     private static final long REDRAW_NS = 200_000_000;
 
     /** These errors concern one entry. All others would hit the next entries too. */
@@ -39,14 +36,18 @@ final class TransferReport {
                     Errno.EOPNOTSUPP);
 
     private final Consumer<String> messages;
-    private final TerminalLine line = new TerminalLine();
+    private final ProgressLine line;
     private final long startNs = System.nanoTime();
     private long drawnNs = startNs;
     private long entries;
     private long bytes;
     private long failures;
 
-    TransferReport(Consumer<String> messages) {
+    /**
+     * @param messages gets a line for each warning, and for each entry that is left out
+     */
+    public TransferReport(Consumer<String> messages, ProgressLine line) {
+        this.line = line;
         this.messages = messages;
     }
 
@@ -109,8 +110,8 @@ final class TransferReport {
 
     synchronized void requireComplete() {
         if (failures > 0) {
-            throw new CliException(
-                    ExitCode.FAILURE,
+            throw new TransferException(
+                    Errno.EIO,
                     Plural.of(failures, "entry is", "entries are") + " missing or incomplete");
         }
     }

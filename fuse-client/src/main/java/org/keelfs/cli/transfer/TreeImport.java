@@ -5,13 +5,12 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.function.Consumer;
+import java.util.concurrent.ExecutorService;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.cli.mount.VolumeFiles;
-import org.keelfs.cli.output.CliException;
-import org.keelfs.cli.output.ExitCode;
 import org.keelfs.cli.transfer.TreeSource.Sourced;
 import org.keelfs.cli.transfer.TreeWriter.SourceKind;
 import org.keelfs.client.api.Call;
@@ -29,18 +28,25 @@ public final class TreeImport {
     private final EntryPath to;
     private final Runnable sync;
     private final TransferReport report;
+    private final Supplier<ExecutorService> workers;
 
     /**
      * @param to a directory of the volume, which is made if need be
      * @param sync makes all changes durable, or throws
-     * @param messages gets a line for each warning, and for each entry that is left out
+     * @param workers makes the threads of one run, which closes them
      */
     public TreeImport(
-            FileSystem files, Call call, String to, Runnable sync, Consumer<String> messages) {
+            FileSystem files,
+            Call call,
+            String to,
+            Runnable sync,
+            TransferReport report,
+            Supplier<ExecutorService> workers) {
         this.volume = new VolumeTree(files, call, InodeId.ROOT);
         this.to = EntryPath.of(VolumeFiles.components(to));
         this.sync = sync;
-        this.report = new TransferReport(messages);
+        this.report = report;
+        this.workers = workers;
     }
 
     /** Copies the contents of a directory of this host. */
@@ -89,7 +95,7 @@ public final class TreeImport {
             }
             copy(first, source, tree, isCopy ? SourceKind.EXPORT : SourceKind.TAR);
             if (header.isIncomplete()) {
-                throw new CliException(ExitCode.FAILURE, "the export has left entries out");
+                throw new TransferException(Errno.EIO, "the export has left entries out");
             }
             report.requireComplete();
             if (isCopy) {
@@ -133,7 +139,7 @@ public final class TreeImport {
     private void copy(@Nullable Sourced first, TreeSource source, VolumeTree tree, SourceKind kind)
             throws IOException {
         IOException damage = null;
-        try (var writer = new TreeWriter(tree, report, kind)) {
+        try (var writer = new TreeWriter(tree, report, kind, workers.get())) {
             try {
                 for (Sourced next = first; next != null; next = source.next()) {
                     writer.write(next);

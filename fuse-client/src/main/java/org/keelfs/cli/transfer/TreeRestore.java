@@ -10,14 +10,13 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
-import org.keelfs.cli.mount.VolumeSession;
 import org.keelfs.cli.transfer.FileRestore.LiveName;
 import org.keelfs.cli.transfer.VolumeTree.PageName;
+import org.keelfs.client.mount.ClientStack;
 import org.keelfs.model.Attributes;
 import org.keelfs.model.InodeId;
 import org.keelfs.model.Name;
@@ -29,21 +28,17 @@ import org.keelfs.wire.proto.SnapshotProto.SnapshotValue;
  * workers restore the files. Never follows a symbolic link.
  */
 final class TreeRestore implements AutoCloseable {
-    /** Each clone waits for the nodes and for the server's log. Many at once share the syncs. */
-    private static final int WORKERS = 64;
 
     private static final int WAITING_MAX = 512;
 
-    private final VolumeSession session;
+    private final ClientStack client;
     private final VolumeTree live;
     private final VolumeTree old;
     private final RestoreOrder order;
     private final TransferReport report;
     private final FileComparison comparison;
     private final FileRestore files;
-    private final ExecutorService workers =
-            Executors.newFixedThreadPool(
-                    WORKERS, Thread.ofPlatform().daemon().name("keelfs-restore-", 1).factory());
+    private final ExecutorService workers;
     private final Deque<CompletableFuture<Void>> pending = new ArrayDeque<>();
     private final Deque<DirectoryPair> unlisted = new ArrayDeque<>();
 
@@ -61,14 +56,20 @@ final class TreeRestore implements AutoCloseable {
     /**
      * @param old the root of the snapshot
      */
-    TreeRestore(VolumeSession session, VolumeTree old, RestoreOrder order, TransferReport report) {
-        this.session = session;
+    TreeRestore(
+            ClientStack client,
+            VolumeTree old,
+            RestoreOrder order,
+            TransferReport report,
+            ExecutorService workers) {
+        this.workers = workers;
+        this.client = client;
         this.old = old;
         this.live = old.below(InodeId.ROOT);
         this.order = order;
         this.report = report;
-        this.comparison = new FileComparison(live, session.chunkMaps());
-        this.files = new FileRestore(session, live, order, report);
+        this.comparison = new FileComparison(live, client.chunkMaps());
+        this.files = new FileRestore(client, live, order, report);
     }
 
     /** Reports each entry that is left out. Throws what must end the restore. */
@@ -108,7 +109,7 @@ final class TreeRestore implements AutoCloseable {
     private void renameBack() {
         var renames = new RenamesBack(live);
         try {
-            session.snapshots()
+            client.snapshots()
                     .diff(
                             order.from().getNumber(),
                             Objects.requireNonNull(order.undo()).getNumber(),
@@ -253,7 +254,7 @@ final class TreeRestore implements AutoCloseable {
                                                                 now.inode(),
                                                                 name.path().child(child))));
                             } else {
-                                session.prefetchForChange(now.inode());
+                                client.vfs().prefetcher().beforeChange(live.call(), now.inode());
                                 live.remove(name.parent(), name.path().name(), false);
                             }
                         }
@@ -292,7 +293,7 @@ final class TreeRestore implements AutoCloseable {
     /** The directories of a deleted snapshot must not pass as empty ones. */
     private void requireSnapshots() {
         List<Integer> living =
-                session.snapshots().list(false).getSnapshotsList().stream()
+                client.snapshots().list(false).getSnapshotsList().stream()
                         .filter(each -> !each.getDeleting())
                         .map(SnapshotValue::getNumber)
                         .toList();

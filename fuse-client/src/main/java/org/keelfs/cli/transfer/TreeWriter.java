@@ -11,7 +11,6 @@ import java.util.SequencedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import org.jspecify.annotations.Nullable;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
@@ -36,11 +35,6 @@ import org.keelfs.model.Name;
  * follows from the final one, so the next run removes what an interrupted run has left.
  */
 final class TreeWriter implements AutoCloseable {
-    /**
-     * Files at a time. A worker waits for the source's disk, or for the nodes when it replaces a
-     * file.
-     */
-    private static final int WORKERS = 16;
 
     /** Files that wait for a worker, each with at most 256 KiB or a descriptor. */
     private static final int WAITING_MAX = 128;
@@ -63,9 +57,7 @@ final class TreeWriter implements AutoCloseable {
     private final TransferReport report;
     private final SourceKind kind;
     private final AttributeWriter attributes;
-    private final ExecutorService workers =
-            Executors.newFixedThreadPool(
-                    WORKERS, Thread.ofPlatform().daemon().name("keelfs-import-", 1).factory());
+    private final ExecutorService workers;
 
     /** The unfinished work of the workers, the oldest first. */
     private final SequencedMap<EntryPath, CompletableFuture<Void>> pending = new LinkedHashMap<>();
@@ -86,7 +78,8 @@ final class TreeWriter implements AutoCloseable {
         void run() throws IOException;
     }
 
-    TreeWriter(VolumeTree tree, TransferReport report, SourceKind kind) {
+    TreeWriter(VolumeTree tree, TransferReport report, SourceKind kind, ExecutorService workers) {
+        this.workers = workers;
         this.tree = tree;
         this.files = tree.files();
         this.call = tree.call();

@@ -17,8 +17,11 @@ import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
 import org.keelfs.cli.mount.VolumeFiles;
+import org.keelfs.cli.output.TerminalLine;
 import org.keelfs.cli.transfer.SnapshotExport;
+import org.keelfs.cli.transfer.TransferReport;
 import org.keelfs.cli.transfer.TreeImport;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
@@ -63,7 +66,12 @@ final class TransferHost implements AutoCloseable {
     TreeImport importer(FileSystem through, Call call, String to) {
         messages.clear();
         return new TreeImport(
-                through, call, to, () -> assertEquals(List.of(), stack.flush()), messages::add);
+                through,
+                call,
+                to,
+                () -> assertEquals(List.of(), stack.flush()),
+                new TransferReport(messages::add, new TerminalLine()),
+                () -> Executors.newFixedThreadPool(16));
     }
 
     void importStream(byte[] stream, String to) throws IOException {
@@ -77,7 +85,13 @@ final class TransferHost implements AutoCloseable {
     byte[] export(String snapshot, String since) throws IOException {
         var _ = stack.snapshots().create(snapshot);
         var out = new ByteArrayOutputStream();
-        var export = new SnapshotExport(files, ROOT, snapshot, messages::add);
+        var export =
+                new SnapshotExport(
+                        files,
+                        ROOT,
+                        snapshot,
+                        new TransferReport(messages::add, new TerminalLine()),
+                        () -> Executors.newFixedThreadPool(16));
         if (since.isEmpty()) {
             export.writeTo(out);
         } else {

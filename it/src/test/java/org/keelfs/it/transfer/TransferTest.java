@@ -33,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.keelfs.base.Errno;
 import org.keelfs.base.FsException;
 import org.keelfs.base.Plural;
-import org.keelfs.cli.output.CliException;
+import org.keelfs.cli.transfer.TransferException;
 import org.keelfs.client.api.Call;
 import org.keelfs.client.api.FileSystem;
 import org.keelfs.client.api.ForwardingFileSystem;
@@ -193,7 +193,8 @@ final class TransferTest {
                         "0 . x",
                         "0 last x");
         var failure =
-                assertThrows(CliException.class, () -> target.importStream(attack, "walls/inside"));
+                assertThrows(
+                        TransferException.class, () -> target.importStream(attack, "walls/inside"));
         assertEquals("9 entries are missing or incomplete", failure.getMessage());
         assertEquals(
                 List.of(
@@ -342,7 +343,7 @@ final class TransferTest {
                 break;
             } catch (FsException e) {
                 assertEquals(Errno.EINTR, e.errno(), e.toString());
-            } catch (CliException e) {
+            } catch (TransferException e) {
                 throw new AssertionError(target.messages.toString(), e);
             }
         }
@@ -417,7 +418,7 @@ final class TransferTest {
 
     private void assertRefused(byte[] stream, String why) {
         String message =
-                assertThrows(CliException.class, () -> target.importStream(stream, "copy"))
+                assertThrows(TransferException.class, () -> target.importStream(stream, "copy"))
                         .getMessage();
         assertTrue(String.valueOf(message).contains(why), message);
     }
@@ -446,7 +447,7 @@ final class TransferTest {
     @Test
     void aHugePathIsRefused() throws IOException {
         byte[] stream = tar("0 " + ("d".repeat(200) + "/").repeat(100) + "file x", "0 last x");
-        assertThrows(CliException.class, () -> target.importStream(stream, "huge"));
+        assertThrows(TransferException.class, () -> target.importStream(stream, "huge"));
         assertEquals(List.of("", "/last"), List.copyOf(target.walk("huge").keySet()));
     }
 }
